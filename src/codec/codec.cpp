@@ -114,12 +114,13 @@ class Chunk {
   ByteView values_;
 };
 
-// x + -0 is x, also if x is a zero of either sign.
-constexpr auto nothing = [] {
-  std::array<float, codec_block> zeros{};
-  zeros.fill(-0.0f);
-  return zeros;
-}();
+// Of the block that begins there, as sum_block(); there may be no `more`.
+float sum_of(std::span<const float> values, std::span<const float> more, std::size_t first,
+             float* out) {
+  WholeBlock block(values, first, codec_block);
+  if (more.empty()) return sum_block(block.data(), nullptr, out);
+  return sum_block(block.data(), WholeBlock(more, first, codec_block).data(), out);
+}
 
 // The sums of those that fill no block any more, with the same bits as a kernel's.
 bool sum_rest(std::span<const WeightedChunk> chunks, std::size_t first, std::span<float> out) {
@@ -156,10 +157,7 @@ bool encode(Codec codec, std::span<const float> values, std::span<std::byte> out
   const auto encoded = out.subspan(scales_size(codec, values.size()));
   std::array<float, codec_block> sums;
   for (std::size_t first = 0; first < values.size(); first += codec_block) {
-    WholeBlock block(values, first, codec_block);
-    WholeBlock other(more.empty() ? std::span(nothing) : more, more.empty() ? 0 : first,
-                     codec_block);
-    const float largest = sum_block(block.data(), other.data(), sums.data());
+    const float largest = sum_of(values, more, first, sums.data());
     if (!std::isfinite(largest)) return false;
     const float scale = codec == Codec::int8 ? scale_for(largest) : 1;
     if (codec == Codec::int8) {
@@ -209,10 +207,8 @@ bool add_values(std::span<const float> values, std::span<const float> more, std:
   MOSHPIT_ASSERT(more.size() == values.size() && out.size() == values.size());
   bool finite = true;
   for (std::size_t first = 0; first < values.size(); first += codec_block) {
-    WholeBlock block(values, first, codec_block);
-    WholeBlock other(more, first, codec_block);
     WholeBlock sum(out, first, codec_block);
-    finite = std::isfinite(sum_block(block.data(), other.data(), sum.data())) && finite;
+    finite = std::isfinite(sum_of(values, more, first, sum.data())) && finite;
     sum.settle();
   }
   return finite;

@@ -1,6 +1,9 @@
 #include "codec/kernels.hpp"
 
+#include <cstdint>
+
 #include "codec/codec.hpp"
+#include "codec/targets.hpp"
 
 // Highway compiles this file once for every instruction set.
 #undef HWY_TARGET_INCLUDE
@@ -14,6 +17,17 @@ namespace HWY_NAMESPACE {
 namespace {
 
 namespace hn = hwy::HWY_NAMESPACE;
+
+// A processor foresees by itself what is read, up to the end of a page, and hardly what is written.
+// Asked for in time, a vector that no cache holds is written in three fifths of the time. Farther
+// ahead is no faster, and costs where the pages are fresh (docs/data-path.md).
+constexpr std::size_t bytes_ahead = 1024;
+
+// There need not be any memory ahead.
+HWY_INLINE void look_ahead(const void* place) {
+  const std::uintptr_t ahead = reinterpret_cast<std::uintptr_t>(place) + bytes_ahead;
+  __builtin_prefetch(reinterpret_cast<const void*>(ahead));
+}
 
 // Encoded values lie anywhere: these pointers are not aligned.
 template <class D>
@@ -158,7 +172,10 @@ void encode_as(Format store, Format load, const float* values, std::byte* out, f
     const auto value = hn::LoadU(floats, values + i);
     std::byte* const encoded = out + i * sizeof(typename Format::Word);
     store.store(floats, value, encoded);
-    if (lost) hn::StoreU(hn::Sub(value, load.load(floats, encoded)), floats, lost + i);
+    if (!lost) continue;
+    look_ahead(encoded);
+    look_ahead(lost + i);
+    hn::StoreU(hn::Sub(value, load.load(floats, encoded)), floats, lost + i);
   }
 }
 
@@ -166,7 +183,10 @@ template <class Format>
 void decode_as(Format format, const std::byte* encoded, float* out) {
   const hn::ScalableTag<float> floats;
   for (std::size_t i = 0; i < codec_block; i += hn::Lanes(floats)) {
-    hn::StoreU(format.load(floats, encoded + i * sizeof(typename Format::Word)), floats, out + i);
+    const std::byte* const from = encoded + i * sizeof(typename Format::Word);
+    look_ahead(from);
+    look_ahead(out + i);
+    hn::StoreU(format.load(floats, from), floats, out + i);
   }
 }
 
@@ -188,6 +208,7 @@ HWY_INLINE void add_as(Format format, const WeightedBlock& block, std::size_t fi
   const std::size_t bytes = hn::Lanes(doubles) * sizeof(typename Format::Word);
   const std::byte* encoded = block.encoded + first * sizeof(typename Format::Word);
   const auto weight = hn::Set(doubles, block.weight);
+  look_ahead(encoded);
   a = plus_product(a, format, encoded, weight);
   b = plus_product(b, format, encoded + bytes, weight);
   c = plus_product(c, format, encoded + 2 * bytes, weight);
@@ -226,6 +247,7 @@ bool mean_here(const WeightedBlock* blocks, std::size_t count, float* out) {
           break;
       }
     }
+    look_ahead(out + first);
     hn::StoreU(hn::DemoteTo(floats, a), floats, out + first);
     hn::StoreU(hn::DemoteTo(floats, b), floats, out + first + lanes);
     hn::StoreU(hn::DemoteTo(floats, c), floats, out + first + 2 * lanes);
@@ -242,6 +264,7 @@ bool is_finite_as(Format, const std::byte* encoded) {
   const auto exponent = hn::Set(words, Format::exponent);
   auto found = hn::Zero(words);
   for (std::size_t i = 0; i < codec_block; i += hn::Lanes(words)) {
+    look_ahead(encoded + i * sizeof(Word));
     const auto bits = hn::And(load_bytes(words, encoded + i * sizeof(Word)), exponent);
     found = hn::Or(found, hn::VecFromMask(words, hn::Eq(bits, exponent)));
   }
@@ -254,6 +277,7 @@ bool copy_finite_here(const std::byte* encoded, float* out) {
   auto found = hn::Zero(words);
   for (std::size_t i = 0; i < codec_block; i += hn::Lanes(floats)) {
     const auto values = load_bytes(floats, encoded + i * sizeof(float));
+    look_ahead(out + i);
     hn::StoreU(values, floats, out + i);
     found = hn::Or(found, not_finite(floats, values));
   }
@@ -306,7 +330,12 @@ float sum_here(const float* values, const float* more, float* out) {
   const hn::RebindToSigned<decltype(floats)> integers;
   auto largest = hn::Zero(integers);
   for (std::size_t i = 0; i < codec_block; i += hn::Lanes(floats)) {
-    const auto sum = hn::Add(hn::LoadU(floats, values + i), hn::LoadU(floats, more + i));
+    auto sum = hn::LoadU(floats, values + i);
+    if (more) {
+      look_ahead(values + i);
+      look_ahead(more + i);
+      sum = hn::Add(sum, hn::LoadU(floats, more + i));
+    }
     hn::StoreU(sum, floats, out + i);
     largest = hn::Max(largest, hn::BitCast(integers, hn::Abs(sum)));
   }

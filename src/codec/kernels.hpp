@@ -31,7 +31,8 @@ bool is_finite_block(Codec codec, const std::byte* encoded);
 // Copies fp32 values as they are; false if one of them is not finite.
 bool copy_finite_block(const std::byte* encoded, float* out);
 
-// out = values + more. Returns the largest magnitude, which is not finite if one of them is not.
+// out = values + more; `more` may be null. Returns the largest magnitude, which is not finite if
+// one of them is not.
 float sum_block(const float* values, const float* more, float* out);
 // What is not finite afterwards becomes zero.
 void multiply_block(float factor, float* values);

@@ -1,11 +1,10 @@
 // For tests of codec/: each case runs with every set of instructions that this machine has, and on
-// values that are random or chosen to be difficult.
+// values that are random or chosen to be difficult. Private to codec/.
 #pragma once
 
 #include <algorithm>
 #include <cmath>
 #include <gtest/gtest.h>
-#include <hwy/highway.h>
 #include <limits>
 #include <string>
 #include <vector>
@@ -13,6 +12,10 @@
 #include "base/bytes.hpp"
 #include "base/random.hpp"
 #include "codec/codec.hpp"
+#include "codec/targets.hpp"
+
+// Behind the targets.
+#include <hwy/highway.h>
 
 namespace moshpit {
 
