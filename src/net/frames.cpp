@@ -26,7 +26,7 @@ void FrameReader::set_limit(std::size_t bytes) {
 }
 
 FrameReader::Room FrameReader::room() {
-  room_in_frame_ = std::min(missing(), growth);
+  room_in_frame_ = std::min(missing(), std::max(growth, body_.size() - here_));
   make_room(here_ + room_in_frame_);
   room_behind_ = length_ ? room_behind_frame : room_without_frame;
   return {std::span(body_).subspan(here_, room_in_frame_), unread_.grow(room_behind_)};
