@@ -40,6 +40,9 @@ moshpit_floor(match LINKS moshpit_net)
 moshpit_floor(reduce LINKS moshpit_net moshpit_codec)
 moshpit_floor(average LINKS moshpit_directory moshpit_match moshpit_reduce)
 moshpit_floor(train LINKS moshpit_average)
+# What passes over a whole model while its training stands still.
+moshpit_vectorise(src/average/apply.cpp src/train/estimates.cpp src/train/outer_optimizer.cpp src/train/slow_momentum.cpp
+                  src/train/step_effect.cpp src/train/weighted_mean.cpp)
 
 add_library(moshpit INTERFACE)
 add_library(moshpit::moshpit ALIAS moshpit)

@@ -12,6 +12,13 @@ endfunction()
 set(MOSHPIT_COMMON_HEADERS <algorithm> <array> <chrono> <cmath> <coroutine> <cstdint> <deque> <functional> <map>
     <memory> <mutex> <optional> <span> <string> <thread> <utility> <variant> <vector>)
 
+# moshpit_vectorise(files...)
+#   lets the compiler vectorise the loops of files without coroutines (docs/decisions/005-no-vectoriser.md). Results keep their
+#   bits: it may only compute what a choice then throws away.
+function(moshpit_vectorise)
+  set_source_files_properties(${ARGN} PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS "-ftree-vectorize;-fno-trapping-math")
+endfunction()
+
 # moshpit_belongs_to_floors(target tests...)
 #   puts tests, and the program that they run, among those of the floors: `script/test --asan` takes these.
 function(moshpit_belongs_to_floors target)

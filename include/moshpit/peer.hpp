@@ -221,10 +221,13 @@ class Peer {
   void works_for(Duration duration);
 
   // What a late peer may download from this one, until the next call. Peers that settled a step
-  // alike and offer the same bytes for it are donors of one state. Hashes the values on the calling
-  // thread: a second a gigabyte at worst. Error: invalid_argument if it has not plan().elements
+  // alike and offer the same bytes for it are donors of one state. Blocks until the values are
+  // hashed: one to three seconds a gigabyte. Error: invalid_argument if it has not plan().elements
   // values, and what was offered before still is.
   Result<void> offer_state(RunState state);
+  // The same without waiting: another thread hashes, and until it is through what was offered
+  // before still is. Of those that come meanwhile only the newest is offered.
+  Result<void> offer_state_soon(RunState state);
 
   // Downloads the state that most peers offer of the newest step, from all of them at once, and
   // checks it piece by piece. snapshot().download tells how far it is. Blocks for at most

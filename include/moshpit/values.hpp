@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <span>
@@ -25,6 +26,11 @@ class Values {
     memory_ = Memory(kept, kept->data());
   }
   Values(std::initializer_list<float> values) : Values(std::vector<float>(values)) {}
+  // So many, as `write` makes them: it is called once, at once, and sets all of them. They lie in
+  // the memory of the spare ones if those are as many and nobody else holds them. Fresh memory
+  // costs more than a copy: whoever averages step after step hands in what it gave the step before.
+  static Values written(std::size_t size, Values spare,
+                        const std::function<void(std::span<float>)>& write);
   Values(const Values&) = default;
   Values& operator=(const Values&) = default;
   // Leaves none behind.

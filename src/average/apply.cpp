@@ -1,4 +1,5 @@
-#include <cstring>
+#include <bit>
+#include <cstdint>
 
 #include "base/assert.hpp"
 #include "base/chunks.hpp"
@@ -8,7 +9,9 @@ namespace moshpit {
 namespace {
 
 // Bit patterns, not values: a zero whose sign the owner changed has moved.
-bool same_bits(float a, float b) { return std::memcmp(&a, &b, sizeof a) == 0; }
+bool same_bits(float a, float b) {
+  return std::bit_cast<std::uint32_t>(a) == std::bit_cast<std::uint32_t>(b);
+}
 
 }  // namespace
 

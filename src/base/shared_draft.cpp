@@ -8,7 +8,7 @@ SharedDraft::SharedDraft(std::size_t size)
     : memory_(std::make_shared_for_overwrite<float[]>(size)), size_(size) {}
 
 SharedDraft::SharedDraft(std::size_t size, Values spare) {
-  const bool serves = spare.size() == size && spare.memory_.use_count() == 1;
+  const bool serves = spare.size() == size && is_free(spare);
   *this = serves ? SharedDraft(std::move(spare)) : SharedDraft(size);
 }
 

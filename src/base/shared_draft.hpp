@@ -28,6 +28,9 @@ class SharedDraft {
   SharedDraft& operator=(SharedDraft&&) noexcept = default;
   ~SharedDraft() = default;
 
+  // Whether their memory could serve again: there is some, and nobody else holds it.
+  static bool is_free(const Values& values) { return values.memory_.use_count() == 1; }
+
   std::size_t size() const { return size_; }
   std::span<float> part(std::size_t first, std::size_t count) const {
     return std::span(memory_.get(), size_).subspan(first, count);

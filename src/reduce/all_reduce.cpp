@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/shared_draft.hpp"
 #include "moshpit/peer.hpp"
 #include "reduce/round.hpp"
 #include "reduce/shares.hpp"
@@ -108,8 +109,9 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   Running running(*this, *round);
   replay_early(*round);
   co_await round->run();
-  spare_ = vector.values;  // others take their place
+  Values before = vector.values;  // others take their place
   co_await round->assign(vector);
+  keep_spare(std::move(before), vector.values);
   RoundReport report = round->report();
   const std::uint64_t moved = std::max(report.bytes_sent, report.bytes_received);
   const RoundTraffic& traffic = round->traffic();
@@ -131,6 +133,17 @@ void AllReduce::let_go_before(const Group& group) {
   });
 }
 
+// What the caller has kept a hold of it may write its next values over (Values::written). Then what
+// a codec has decoded serves, as soon as the caller has let go of that; and of plain values those
+// of a round that answers no more.
+void AllReduce::keep_spare(Values before, const Values& after) {
+  if (SharedDraft::is_free(before)) {
+    spare_ = std::move(before);
+  } else if (codec_ != Codec::fp32 && after.data() != before.data()) {
+    spare_ = after;
+  }
+}
+
 void AllReduce::go_on_answering(std::unique_ptr<Round> round) {
   finished_rounds_.push_back(std::move(round));
   const Round& last = *finished_rounds_.back();
@@ -144,7 +157,10 @@ bool AllReduce::has_surplus() const {
 }
 
 void AllReduce::let_go_of_surplus() {
-  while (has_surplus()) finished_rounds_.pop_front();
+  while (has_surplus()) {
+    if (spare_.empty()) spare_ = finished_rounds_.front()->reducer().held_values();
+    finished_rounds_.pop_front();
+  }
 }
 
 Task<> AllReduce::let_go(RoundId id, Time deadline) {

@@ -67,6 +67,7 @@ class AllReduce final : public Service {
   void replay_early(Round& round);
   Task<> forget_early();
   void let_go_before(const Group& group);
+  void keep_spare(Values before, const Values& after);
   void go_on_answering(std::unique_ptr<Round> round);
   Task<> let_go(RoundId id, Time deadline);
   bool has_surplus() const;
@@ -86,7 +87,7 @@ class AllReduce final : public Service {
   Round* current_ = nullptr;
   // Until they answer no more: others may need what they hold.
   std::deque<std::unique_ptr<Round>> finished_rounds_;
-  Values spare_;  // of the last round: memory for what the next one makes
+  Values spare_;  // of an earlier round: memory for what the next one makes
   TaskGroup tasks_;
 };
 

@@ -95,6 +95,8 @@ class Reducer {
 
   // Those of fp32 lie where assign() wants them; others are decoded there.
   bool has_results_in_place() const { return results_.in_place(); }
+  // What it keeps of the vector that it ended with; nothing unless the results lie in place.
+  Values held_values() const { return results_.held(); }
 
   // Assigns the mean of a chunk, the weight that it carries from now on, and what is still owed to
   // it; one without any weight stays, and so do all of a failed round. Requires: settled(); a

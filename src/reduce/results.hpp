@@ -42,6 +42,9 @@ class Results {
   const ChunkHeader& header(std::size_t chunk) const { return *headers_[chunk]; }
   Frame frame(std::size_t chunk) const;
 
+  // The vector in which the means lie, as long as others are answered from there.
+  Values held() const { return means_.values(); }
+
   // What came in, with the mean of this chunk in place of what it is the mean of. Requires: all are
   // here, and the chunks are put in from the first to the last.
   Values put_into(Values before, std::size_t chunk);

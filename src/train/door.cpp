@@ -1,6 +1,7 @@
 #include "train/door.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <span>
 #include <system_error>
 
@@ -71,7 +72,11 @@ Error out_of_means(const std::error_code& reason) {
 }  // namespace
 
 Peer::Door::Door(Identity identity, RunId run, Bytes secret, BandwidthLimit limit)
-    : identity_(std::move(identity)), run_(run), secret_(std::move(secret)), bandwidth_(limit) {}
+    : identity_(std::move(identity)),
+      run_(run),
+      secret_(std::move(secret)),
+      bandwidth_(limit),
+      digester_(std::bind_front(&Door::digest_apart, this), std::bind_front(&Door::offer, this)) {}
 
 Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options, RunId run,
                                                      Bytes secret) try {
@@ -108,6 +113,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options,
 
 Peer::Door::~Door() {
   if (!thread_.joinable()) return;
+  digesting_ = {};
   leave();
   loop_.post([this] {
     tasks_.reset();
@@ -116,6 +122,19 @@ Peer::Door::~Door() {
   });
   loop_.stop();
   thread_.join();
+}
+
+// The thread before has found nothing more to do, and ends.
+bool Peer::Door::digest_apart(Digester::Work work) try {
+  digesting_ = std::jthread(std::move(work));
+  return true;
+} catch (const std::system_error&) {
+  return false;
+}
+
+// What comes back is freed here.
+void Peer::Door::offer(std::uint64_t step, HashedState state) {
+  call([&](Participant& participant) { return participant.offer_state(step, std::move(state)); });
 }
 
 void Peer::Door::leave() {

@@ -17,6 +17,7 @@
 #include "moshpit/peer.hpp"
 #include "net/identity.hpp"
 #include "net/tcp_transport.hpp"
+#include "train/digester.hpp"
 #include "train/notice_board.hpp"
 #include "train/participant.hpp"
 #include "train/step_handle.hpp"
@@ -74,6 +75,8 @@ class Peer::Door {
   Invite invite();
   Snapshot snapshot();
   std::uint64_t newest_step() const { return newest_step_; }
+  // What it takes is offered to late peers.
+  Digester& digester() { return digester_; }
   NoticeBoard& notices() { return notices_; }
   const PeerId& id() const { return identity_.id(); }
   const RunId& run_id() const { return run_; }
@@ -111,6 +114,8 @@ class Peer::Door {
   }
   Task<> run_step(StepRequest request, StepPromise promise);
   Task<> mirror_clock();
+  bool digest_apart(Digester::Work work);
+  void offer(std::uint64_t step, HashedState state);
 
   RealLoop loop_;
   Identity identity_;
@@ -130,6 +135,8 @@ class Peer::Door {
   std::optional<Participant> participant_;
   std::optional<TaskGroup> tasks_;
   std::thread thread_;
+  Digester digester_;
+  std::jthread digesting_;  // ends while the loop's thread still answers it
 };
 
 }  // namespace moshpit

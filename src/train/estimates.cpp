@@ -8,13 +8,14 @@
 namespace moshpit {
 namespace {
 
+// Without a branch: no processor foresees the signs of a billion moments.
 float moved(float own, float start, float mean) {
-  if (own == start) return mean;
-  const bool all_above = start > 0 && own >= 0 && mean >= 0;
-  const bool all_below = start < 0 && own <= 0 && mean <= 0;
-  const bool shrank = std::abs(own) < std::abs(start);
-  if ((all_above || all_below) && shrank) return mean * (own / start);
-  return mean + (own - start);
+  const bool all_above = (start > 0) & (own >= 0) & (mean >= 0);
+  const bool all_below = (start < 0) & (own <= 0) & (mean <= 0);
+  const bool shrank = (all_above | all_below) & (std::abs(own) < std::abs(start));
+  const float scaled = mean * (own / start);
+  const float shifted = mean + (own - start);
+  return own == start ? mean : shrank ? scaled : shifted;
 }
 
 }  // namespace

@@ -39,6 +39,28 @@ TEST(Estimates, AMomentumDecaysAsFastAsEachOwnOne) {
   }
 }
 
+// Many at a time take another way through the processor than a single one.
+TEST(Estimates, ManyAreBroughtAsEachOneIs) {
+  Random random(2);
+  const auto draw = [&] {
+    std::vector<float> values(1003);
+    for (float& value : values) value = static_cast<float>(random.below(7)) / 3 - 1;
+    return values;
+  };
+  const std::vector<float> snapshot = draw();
+  const std::vector<float> own = draw();
+  StepOutcome outcome;
+  outcome.values = draw();
+  outcome.chunk_elements = 350;
+  outcome.chunks = {ChunkOutcome::averaged, ChunkOutcome::kept, ChunkOutcome::left_out};
+  std::vector<float> estimates = own;
+  apply_to_estimates(outcome, 0, snapshot, estimates);
+  for (std::size_t i = 0; i < own.size(); ++i) {
+    ASSERT_EQ(estimates[i],
+              brought(snapshot[i], own[i], outcome.values[i], outcome.chunks[i / 350]));
+  }
+}
+
 // A rule that keeps variances above zero must not push momenta to one side.
 TEST(Estimates, ZeroIsInTheMiddleAndVariancesStayAbove) {
   Random random(1);

@@ -1,10 +1,12 @@
 // HashedState: the values of a run's state and the digest of each piece in which it travels. Pure.
 //
-// Hashing takes a second a gigabyte: it is for the caller's thread, not for the loop's.
+// Hashing takes seconds a gigabyte: it is not for the loop's thread (digester.hpp).
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
+#include <stop_token>
 #include <utility>
 #include <vector>
 
@@ -17,7 +19,9 @@ namespace moshpit {
 class HashedState {
  public:
   // Requires: 1 to state_elements_limit values.
-  explicit HashedState(Values values);
+  explicit HashedState(Values values) : HashedState(std::move(values), {}) {}
+  // The same; nothing if it is stopped meanwhile.
+  static std::optional<HashedState> unless_stopped(Values values, const std::stop_token& stop);
 
   std::uint64_t elements() const { return values_.size(); }
   const std::vector<Digest>& digests() const { return digests_; }
@@ -25,6 +29,8 @@ class HashedState {
   ByteView piece(std::uint64_t piece) const;
 
  private:
+  HashedState(Values values, const std::stop_token& stop);
+
   Values values_;
   std::vector<Digest> digests_;
 };

@@ -171,15 +171,20 @@ StepHandle Peer::average(StepRequest request) {
 }
 
 Result<void> Peer::offer_state(RunState state) {
+  auto taken = offer_state_soon(std::move(state));
+  if (taken) door_->digester().wait();
+  return taken;
+}
+
+Result<void> Peer::offer_state_soon(RunState state) {
   if (auto problem = check_length(plan(), state.values)) return *std::move(problem);
-  HashedState hashed(std::move(state.values));
   // Whoever has a state to give goes on without the one that it did not get in time.
   const std::unique_lock nobody_downloads(door_->downloading(), std::try_to_lock);
   // What comes back is freed here.
   door_->call([&](Participant& participant) {
-    auto given_up = nobody_downloads ? participant.take_unfinished_download() : std::nullopt;
-    return std::pair(std::move(given_up), participant.offer_state(state.step, std::move(hashed)));
+    return nobody_downloads ? participant.take_unfinished_download() : std::nullopt;
   });
+  door_->digester().take(std::move(state));
   return {};
 }
 

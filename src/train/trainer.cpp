@@ -24,9 +24,10 @@ constexpr Duration meeting_takes = std::chrono::seconds(60);
 // comes for so long.
 constexpr Duration final_state_takes = std::chrono::seconds(10);
 
-// States are digested on the training thread, a gigabyte in a second at worst. Those that this peer
-// has for itself, which no step had to settle, are to take a twentieth of its time at most.
+// States that this peer has for itself, which no step had to settle, are to take a twentieth of the
+// time at most: that of this thread to copy them, and that of another one to hash them.
 constexpr int offering_pause = 20;
+constexpr double elements_hashed_a_second = 1e8;
 
 // Others grant everybody more than this: how long exactly need not be told after each batch.
 constexpr Duration short_absence = std::chrono::milliseconds(100);
@@ -302,11 +303,13 @@ void Trainer::Work::offer_settled(const StepReport& report) {
   const Time began = RealLoop::now();
   offer({training_.steps_begun(), settled ? *std::move(settled) : training_.state()});
   const Time now = RealLoop::now();
-  offer_again_ = now + offering_pause * (now - began);
+  const auto elements = static_cast<double>(peer_.plan().elements);
+  const Duration hashing = from_seconds(elements / elements_hashed_a_second);
+  offer_again_ = now + offering_pause * (now - began + hashing);
 }
 
 void Trainer::Work::offer(RunState state) {
-  const auto offered = peer_.offer_state(std::move(state));
+  const auto offered = peer_.offer_state_soon(std::move(state));
   MOSHPIT_ASSERT(offered);  // one model is as long as its run says, or there is no trainer
 }
 

@@ -26,15 +26,16 @@ void replace_what_is_not_finite(std::span<float> values) {
   }
 }
 
-void append(std::vector<float>& all, std::span<const float> part) {
-  all.insert(all.end(), part.begin(), part.end());
-}
-
 // Takes the next part of a vector.
-std::span<const float> next_part(std::span<const float>& rest, std::size_t size) {
+template <class Float>
+std::span<Float> next_part(std::span<Float>& rest, std::size_t size) {
   const auto part = rest.first(size);
   rest = rest.subspan(size);
   return part;
+}
+
+void write_next(std::span<float>& rest, std::span<const float> part) {
+  std::ranges::copy(part, next_part(rest, part.size()).begin());
 }
 
 }  // namespace
@@ -61,7 +62,8 @@ Training::Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, 
   }
   if (slow_momentum_) slow_momentum_->begin(model_.parameters, steps_begun_);
   note_statistics();
-  MOSHPIT_ASSERT(fetched_state().size() == plan_.elements);
+  MOSHPIT_ASSERT(model_.parameters.size() + model_.statistics.size() + averaged_memory().size() ==
+                 plan_.elements);
 }
 
 void Training::add_batch(double samples) {
@@ -145,16 +147,24 @@ StepRequest Training::begin(const Run& run) {
     fresh_samples_ = 0;
   }
   request.weight = age_.weight(step, plan_.weight_limit);
-  if (request.what == Averaged::change) {
-    request.values = change();
-  } else {
-    request.values = all_agreed ? snapshot_ : Values(fetched_state());
-  }
+  const bool as_before = all_agreed && request.what == Averaged::state;
+  request.values = as_before ? snapshot_ : contribution(request.what);
   snapshot_ = outer_ ? where_the_parameters_are(request.values) : request.values;
   local_steps_given_ = local_steps_;
   batches_since_ = steps_since_ = 0;
   if (request.what == Averaged::change) look_ahead();
   return request;
+}
+
+// Where the one before lay, unless somebody still holds that.
+Values Training::contribution(Averaged what) {
+  if (what == Averaged::state) {
+    MOSHPIT_ASSERT(!has_run_away());  // or the snapshot would be needed for it
+    return Values::written(plan_.elements, std::move(snapshot_),
+                           [this](std::span<float> state) { write_state(state); });
+  }
+  return Values::written(model_.parameters.size(), std::move(snapshot_),
+                         [this](std::span<float> change) { write_change(change); });
 }
 
 // What an outer optimizer is given is not where the parameters are.
@@ -192,32 +202,29 @@ std::span<float> Training::averaged_memory() {
 
 std::vector<float> Training::state() {
   fetch_state(model_);
-  return fetched_state();
-}
-
-std::vector<float> Training::fetched_state() {
-  std::vector<float> state;
-  state.reserve(plan_.elements);
-  if (has_run_away() && !outer_) {
-    append(state, newest_sound_parameters());
-    append(state, sound_statistics_);
-    state.resize(plan_.elements);
-    return state;
-  }
-  append(state, averaged_parameters());
-  append(state, has_run_away() ? std::span<const float>(sound_statistics_) : model_.statistics);
-  append(state, averaged_memory());
+  std::vector<float> state(plan_.elements);
+  write_state(state);
   return state;
 }
 
-std::vector<float> Training::change() {
-  std::vector<float> change(model_.parameters.size());
+void Training::write_state(std::span<float> state) {
+  if (has_run_away() && !outer_) {
+    write_next(state, newest_sound_parameters());
+    write_next(state, sound_statistics_);
+    std::ranges::fill(state, 0.0f);
+    return;
+  }
+  write_next(state, averaged_parameters());
+  write_next(state, has_run_away() ? std::span<const float>(sound_statistics_) : model_.statistics);
+  write_next(state, averaged_memory());
+}
+
+void Training::write_change(std::span<float> change) {
   if (gradients_) {
     gradients_->take(change);
   } else {
     outer_->change(model_.parameters, change);
   }
-  return change;
 }
 
 // Parameters may be finite and yet far from anywhere: then their gradients are not. Where it was

@@ -95,8 +95,8 @@ class Training {
  private:
   struct Over;
 
-  std::vector<float> fetched_state();
-  std::vector<float> change();
+  void write_state(std::span<float> state);
+  void write_change(std::span<float> change);
   bool has_run_away() const;
   void drop_what_is_not_finite();
   void carry_what_was_done_alone();
@@ -110,6 +110,7 @@ class Training {
   void settle_change(const StepOutcome& outcome);
   void take_gradients(const StepOutcome& outcome);
   void put_back();
+  Values contribution(Averaged what);
   Values where_the_parameters_are(const Values& given) const;
   void look_ahead();
   void look_back();
