@@ -108,6 +108,12 @@ struct RunState {
   Values values;
 };
 
+// A state is hashed before it is offered, which takes one to three seconds a gigabyte.
+enum class Offering : std::uint8_t {
+  now,   // the caller waits for that
+  soon,  // another thread hashes; until it is through the state before is kept, and the next waits
+};
+
 // What a step did to one chunk of the vector.
 enum class ChunkOutcome : std::uint8_t {
   kept,      // no round averaged it: the value that came in still stands
@@ -221,13 +227,9 @@ class Peer {
   void works_for(Duration duration);
 
   // What a late peer may download from this one, until the next call. Peers that settled a step
-  // alike and offer the same bytes for it are donors of one state. Blocks until the values are
-  // hashed: one to three seconds a gigabyte. Error: invalid_argument if it has not plan().elements
-  // values, and what was offered before still is.
-  Result<void> offer_state(RunState state);
-  // The same without waiting: another thread hashes, and until it is through what was offered
-  // before still is. Of those that come meanwhile only the newest is offered.
-  Result<void> offer_state_soon(RunState state);
+  // alike and offer the same bytes for it are donors of one state. Error: invalid_argument if it
+  // has not plan().elements values, and what was offered before still is.
+  Result<void> offer_state(RunState state, Offering offering = Offering::now);
 
   // Downloads the state that most peers offer of the newest step, from all of them at once, and
   // checks it piece by piece. snapshot().download tells how far it is. Blocks for at most

@@ -1,7 +1,6 @@
 #include "train/door.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <span>
 #include <system_error>
 
@@ -17,6 +16,8 @@ using namespace std::chrono_literals;
 constexpr Duration leaving_takes = 1s;
 // The clock is looked at when it moves; this only bounds one wait.
 constexpr Duration clock_wait = 1h;
+// Elements of a state: fewer are hashed within a millisecond.
+constexpr std::size_t worth_a_thread = 64 * 1024;
 
 Result<Identity> open_identity(const std::string& path) {
   if (!path.empty()) return Identity::load_or_create(path);
@@ -72,11 +73,7 @@ Error out_of_means(const std::error_code& reason) {
 }  // namespace
 
 Peer::Door::Door(Identity identity, RunId run, Bytes secret, BandwidthLimit limit)
-    : identity_(std::move(identity)),
-      run_(run),
-      secret_(std::move(secret)),
-      bandwidth_(limit),
-      digester_(std::bind_front(&Door::digest_apart, this), std::bind_front(&Door::offer, this)) {}
+    : identity_(std::move(identity)), run_(run), secret_(std::move(secret)), bandwidth_(limit) {}
 
 Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options, RunId run,
                                                      Bytes secret) try {
@@ -113,7 +110,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options,
 
 Peer::Door::~Door() {
   if (!thread_.joinable()) return;
-  digesting_ = {};
+  hashing_ = {};
   leave();
   loop_.post([this] {
     tasks_.reset();
@@ -124,17 +121,32 @@ Peer::Door::~Door() {
   thread_.join();
 }
 
-// The thread before has found nothing more to do, and ends.
-bool Peer::Door::digest_apart(Digester::Work work) try {
-  digesting_ = std::jthread(std::move(work));
+// None is passed over: peers that settled the same steps are to be donors of the same states.
+void Peer::Door::offer(RunState state, Offering offering) {
+  const std::lock_guard turn(offering_);
+  if (hashing_.joinable()) hashing_.join();
+  const bool apart = offering == Offering::soon && state.values.size() >= worth_a_thread;
+  if (apart && hash_apart(state)) return;
+  hash_and_offer(std::move(state), {});
+}
+
+// False if the system has no thread left.
+bool Peer::Door::hash_apart(const RunState& state) try {
+  hashing_ = std::jthread([this, state = state](const std::stop_token& stop) mutable {
+    hash_and_offer(std::move(state), stop);
+  });
   return true;
 } catch (const std::system_error&) {
   return false;
 }
 
-// What comes back is freed here.
-void Peer::Door::offer(std::uint64_t step, HashedState state) {
-  call([&](Participant& participant) { return participant.offer_state(step, std::move(state)); });
+void Peer::Door::hash_and_offer(RunState state, const std::stop_token& stop) {
+  auto hashed = HashedState::unless_stopped(std::move(state.values), stop);
+  if (!hashed) return;
+  // What comes back is freed here.
+  call([&](Participant& participant) {
+    return participant.offer_state(state.step, *std::move(hashed));
+  });
 }
 
 void Peer::Door::leave() {

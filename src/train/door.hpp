@@ -7,6 +7,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <utility>
@@ -17,7 +18,6 @@
 #include "moshpit/peer.hpp"
 #include "net/identity.hpp"
 #include "net/tcp_transport.hpp"
-#include "train/digester.hpp"
 #include "train/notice_board.hpp"
 #include "train/participant.hpp"
 #include "train/step_handle.hpp"
@@ -72,11 +72,11 @@ class Peer::Door {
   bool has_left() const { return is_a_copy() || has_left_; }
 
   StepHandle average(StepRequest request);
+  // Hashes the state and offers it to late peers, after any that is still being hashed.
+  void offer(RunState state, Offering offering);
   Invite invite();
   Snapshot snapshot();
   std::uint64_t newest_step() const { return newest_step_; }
-  // What it takes is offered to late peers.
-  Digester& digester() { return digester_; }
   NoticeBoard& notices() { return notices_; }
   const PeerId& id() const { return identity_.id(); }
   const RunId& run_id() const { return run_; }
@@ -114,8 +114,8 @@ class Peer::Door {
   }
   Task<> run_step(StepRequest request, StepPromise promise);
   Task<> mirror_clock();
-  bool digest_apart(Digester::Work work);
-  void offer(std::uint64_t step, HashedState state);
+  bool hash_apart(const RunState& state);
+  void hash_and_offer(RunState state, const std::stop_token& stop);
 
   RealLoop loop_;
   Identity identity_;
@@ -135,8 +135,8 @@ class Peer::Door {
   std::optional<Participant> participant_;
   std::optional<TaskGroup> tasks_;
   std::thread thread_;
-  Digester digester_;
-  std::jthread digesting_;  // ends while the loop's thread still answers it
+  std::mutex offering_;
+  std::jthread hashing_;  // ends while the loop's thread still answers it
 };
 
 }  // namespace moshpit

@@ -1,6 +1,6 @@
 // HashedState: the values of a run's state and the digest of each piece in which it travels. Pure.
 //
-// Hashing takes seconds a gigabyte: it is not for the loop's thread (digester.hpp).
+// Hashing takes seconds a gigabyte: it is not for the loop's thread.
 #pragma once
 
 #include <cstdint>

@@ -170,21 +170,15 @@ StepHandle Peer::average(StepRequest request) {
   return problem ? StepPromise::refused(*std::move(problem)) : door_->average(std::move(request));
 }
 
-Result<void> Peer::offer_state(RunState state) {
-  auto taken = offer_state_soon(std::move(state));
-  if (taken) door_->digester().wait();
-  return taken;
-}
-
-Result<void> Peer::offer_state_soon(RunState state) {
+Result<void> Peer::offer_state(RunState state, Offering offering) {
   if (auto problem = check_length(plan(), state.values)) return *std::move(problem);
+  door_->offer(std::move(state), offering);
   // Whoever has a state to give goes on without the one that it did not get in time.
   const std::unique_lock nobody_downloads(door_->downloading(), std::try_to_lock);
   // What comes back is freed here.
   door_->call([&](Participant& participant) {
     return nobody_downloads ? participant.take_unfinished_download() : std::nullopt;
   });
-  door_->digester().take(std::move(state));
   return {};
 }
 

@@ -308,8 +308,11 @@ void Trainer::Work::offer_settled(const StepReport& report) {
   offer_again_ = now + offering_pause * (now - began + hashing);
 }
 
+// Who comes when the run is over takes what is offered then for its end.
 void Trainer::Work::offer(RunState state) {
-  const auto offered = peer_.offer_state_soon(std::move(state));
+  const bool is_the_end = peer_.plan().steps > 0 && training_.is_final(state);
+  const auto offered =
+      peer_.offer_state(std::move(state), is_the_end ? Offering::now : Offering::soon);
   MOSHPIT_ASSERT(offered);  // one model is as long as its run says, or there is no trainer
 }
 
