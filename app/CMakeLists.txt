@@ -31,7 +31,8 @@ moshpit_precompile(moshpit_commands moshpit_base)
 # Whoever includes CLI11 or nlohmann-json generates the same templates again, for up to 10 s a file: these are compiled together. Those of
 # bench/ include headers of the system that do not go together.
 set_target_properties(moshpit_commands PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-set_source_files_properties(bench.cpp bench/all_reduce.cpp bench/catch_up.cpp bench/codec.cpp bench/kill.cpp bench/match.cpp config.cpp demo.cpp
+set_source_files_properties(bench.cpp bench/all_reduce.cpp bench/catch_up.cpp bench/codec.cpp bench/kill.cpp bench/match.cpp
+                            bench/training.cpp config.cpp demo.cpp
                             experiment.cpp id.cpp idle_options.cpp
                             join.cpp layers.cpp participation.cpp run.cpp
                             simulate.cpp simulate_advise.cpp simulate_averaging.cpp simulate_conversation.cpp simulate_failpoints.cpp
@@ -45,6 +46,7 @@ set_source_files_properties(assembly.cpp averaging_check.cpp interrupt.cpp isola
                             output.cpp picture_file.cpp round_events.cpp run_settings.cpp settings_file.cpp simulate_swarm_progress.cpp terminal.cpp
                             training.cpp training_teller.cpp
                             PROPERTIES UNITY_GROUP program)
+moshpit_vectorise(bench/known_sequence.cpp)
 set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS MOSHPIT_VERSION="${PROJECT_VERSION}")
 add_executable(moshpit_program main.cpp without_torch.cpp)
 set_target_properties(moshpit_program PROPERTIES OUTPUT_NAME moshpit)

@@ -6,6 +6,7 @@
 #include "app/bench/endure.hpp"
 #include "app/bench/kill.hpp"
 #include "app/bench/match.hpp"
+#include "app/bench/training.hpp"
 #include "app/commands.hpp"
 
 namespace moshpit {
@@ -23,6 +24,7 @@ void declare_bench(CLI::App& program, int& exit_code) {
   declare_bench_endure(*command, exit_code);
   declare_bench_endure_member(*command, exit_code);
   declare_bench_codec(*command, exit_code);
+  declare_bench_training(*command, exit_code);
   declare_bench_all_reduce(*command, exit_code);
   declare_bench_all_reduce_member(*command, exit_code);
   declare_bench_floor_member(*command, exit_code);

@@ -35,6 +35,7 @@ struct Summary {
   double virtual_seconds = 0;
   double wall_seconds = 0;
   double grouped = 0;
+  double least_grouped = 1;  // of any peer with any seed
   double bytes_per_peer = 0;
   double events = 0;
   std::size_t losses = 0;  // rounds of a peer in which a member was lost
@@ -47,6 +48,7 @@ nlohmann::json as_json(const Summary& summary) {
           {"virtual_seconds", summary.virtual_seconds},
           {"wall_seconds", summary.wall_seconds},
           {"grouped", summary.grouped},
+          {"least_grouped", summary.least_grouped},
           {"bytes_per_peer", summary.bytes_per_peer},
           {"losses", summary.losses},
           {"events_per_second", summary.events / summary.wall_seconds},
@@ -81,6 +83,7 @@ class SimulateSwarm {
     own.wall_seconds = std::chrono::duration<double>(Clock::now() - began).count();
     own.virtual_seconds = outcome.virtual_seconds;
     own.grouped = outcome.grouped;
+    own.least_grouped = outcome.least_grouped;
     own.bytes_per_peer = outcome.bytes_per_peer;
     own.events = static_cast<double>(outcome.events);
     own.losses = outcome.judged.rounds_with_loss;
@@ -164,6 +167,7 @@ class SimulateSwarm {
     }
     total_.virtual_seconds += own.virtual_seconds;
     total_.grouped += own.grouped / seeds;
+    total_.least_grouped = std::min(total_.least_grouped, own.least_grouped);
     total_.bytes_per_peer += own.bytes_per_peer / seeds;
     total_.wall_seconds += own.wall_seconds;
     total_.events += own.events;
@@ -179,6 +183,10 @@ class SimulateSwarm {
                  {"vector", scenario_.elements},
                  {"seeds", options_.seeds}});
     output_.event(line);
+    if (scenario_.outbound_only > 0) {
+      output_.say(fmt::format("who was alone most often was in a group in {:.1f} % of its rounds",
+                              100 * total_.least_grouped));
+    }
     if (options_.seeds == 1) return;
     output_.say(
         fmt::format("{} seeds: {} findings, {:.1f} % of the rounds in a group, {} lost somebody, "

@@ -1,6 +1,7 @@
 #include "app/bench/all_reduce.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <fmt/format.h>
 #include <fstream>
 #include <limits>
@@ -12,6 +13,7 @@
 
 #include "app/bench/contender.hpp"
 #include "app/bench/contest_tally.hpp"
+#include "app/bench/known_sequence.hpp"
 #include "app/bench/match_log.hpp"
 #include "app/bench/member_processes.hpp"
 #include "app/bench/optimum.hpp"
@@ -38,9 +40,9 @@ std::uint64_t rounds_of_a_turn(std::uint64_t bytes) {
   return std::clamp<std::uint64_t>(bytes_of_a_turn / bytes, 8, 128);
 }
 
-// Of values in [-0.5, 0.5): some roundings of fp32 for each member that is added, and those of the
-// codec: of what is contributed, of the mean, and of what is still owed for the round before.
-double rounding(Codec codec) { return 1e-6 + 4 * encoding_error(codec, 0.5f, 0.5f); }
+// With those of the codec: of what is contributed, of the mean, and of what is still owed for the
+// round before.
+double rounding(Codec codec) { return rounding_of_mean + 4 * encoding_error(codec, 0.5f, 0.5f); }
 
 // What the system uses for every connection here; it changes the figures of all contenders.
 std::string congestion_control() {
@@ -74,6 +76,9 @@ class Entry {
   const Contender& contender() const { return contender_; }
   const ContestTally& tally() const { return tally_; }
   double median() const { return quantile(tally_.seconds(), 0.5); }
+  double median_in_standing_group() const {
+    return quantile(tally_.seconds_in_standing_group(), 0.5);
+  }
 
  private:
   void heard(std::uint64_t turn, const Contest& contest, const nlohmann::json& event) {
@@ -81,7 +86,7 @@ class Entry {
     if (event.value("event", "") != "round" || !warm) return;
     ContestSighting sighting{event.at("began"), event.at("ended"), event.at("sent"),
                              event.at("processor"), event.at("error")};
-    sighting.matching = event.value("matching", 0.0);
+    sighting.stood = event.value("stood", sighting.began);
     sighting.phases = event.value("phases", sighting.phases);
     sighting.members = event.value("members", contest.peers);
     sighting.memory = event.value("memory", std::uint64_t{0});
@@ -150,7 +155,7 @@ class BenchAllReduce {
                         {"wire_bytes", tally.wire_bytes()},
                         {"memory", tally.memory()},
                         {"max_error", tally.max_error()},
-                        {"matching_seconds", quantile(tally.matching_seconds(), 0.5)},
+                        {"standing_group_seconds", entry.median_in_standing_group()},
                         {"phase_seconds", tally.phase_seconds()},
                         {"ratio_to_floor", entry.median() / floor().median()},
                         {"ratio_to_best_peer", nullptr},
@@ -177,10 +182,12 @@ class BenchAllReduce {
     if (options_.bytes >= long_vector) {
       judge_encryption(moshpit);
       judge_codec(moshpit);
+      judge_bytes(moshpit);
       judge_memory(moshpit);
     }
     if (options_.bytes <= short_vector && options_.peers <= 8) {
-      judge("ms a round", 1000 * median, options_.peers <= 2 ? 0.5 : 4);
+      judge("ms a round of a group that stands", 1000 * moshpit.median_in_standing_group(),
+            options_.peers <= 2 ? 0.5 : 4);
     }
   }
 
@@ -188,6 +195,14 @@ class BenchAllReduce {
     const Entry* plain = find(moshpit_plaintext);
     if (!plain || moshpit.contender().codec != Codec::fp32 || options_.peer.plaintext) return;
     judge("times as long as without encryption", moshpit.median() / plain->median(), 2.2);
+  }
+
+  // Each of n members sends all but its own slice, and that to all others: 2 (n - 1) vectors.
+  void judge_bytes(const Entry& moshpit) const {
+    const auto vector = encoded_size(moshpit.contender().codec, options_.bytes / sizeof(float));
+    const double formula = 2 * static_cast<double>((options_.peers - 1) * vector);
+    judge("% between the bytes on the wire and the formula",
+          100 * std::abs(moshpit.tally().wire_bytes() / formula - 1), 1);
   }
 
   // Three vectors, the caller's among them, the buffers of each link, and what any program needs.
@@ -232,18 +247,19 @@ class BenchAllReduce {
     if (entry.contender().encrypted) text += "  encrypted";
     const bool ours = entry.contender().name.starts_with("moshpit");
     if (ours && !entry.contender().encrypted) text += "  NOT encrypted";
-    return text + "\n    " + details(tally);
+    return text + "\n    " + details(entry);
   }
 
-  std::string details(const ContestTally& tally) const {
+  std::string details(const Entry& entry) const {
+    const ContestTally& tally = entry.tally();
     std::string text =
         fmt::format("{:.3f} s of processor, {:.1f} MB sent, {:.0e} off the mean at most",
                     tally.processor_seconds(), tally.wire_bytes() / 1e6, tally.max_error());
     if (tally.broken() > 0) {
       text += fmt::format("; {} rounds WITHOUT SOMEBODY'S VALUES", tally.broken());
     }
-    const double matching = quantile(tally.matching_seconds(), 0.5);
-    if (matching > 0) text += fmt::format("; matching before it {:.4f} s", matching);
+    const double standing = entry.median_in_standing_group();
+    if (standing < entry.median()) text += fmt::format("; {:.4f} s once the group stood", standing);
     return text + phases_of(tally);
   }
 
@@ -330,12 +346,10 @@ void declare_bench_all_reduce(CLI::App& bench, int& exit_code) {
       ->check(CLI::Range(1, 1'000'000));
   command->add_flag("--json", options->json, "One JSON object a line");
   command->footer(
-      "A round lasts from when its last process has begun (moshpit's group stands) until the last\n"
-      "one has the result. The floor moves the bytes of an all-reduce through TCP and does "
-      "nothing\n"
-      "else. Contenders take turns of some rounds. Exit code 1 if a result is wrong or a round "
-      "went\n"
-      "on without a member, as it may where the machine is too busy.\n"
+      "A round lasts from the call of its last process until the last one has the result; of\n"
+      "moshpit's that includes finding the group. The floor moves the bytes of an all-reduce\n"
+      "through TCP and does nothing else. Contenders take turns of some rounds. Exit code 1 if a\n"
+      "result is wrong or a round went on without a member, as it may on a busy machine.\n"
       "Examples:\n"
       "  moshpit bench all-reduce --peers 4 --bytes 64M\n"
       "  moshpit bench all-reduce --against gloo,mpi --rounds 40 --json");

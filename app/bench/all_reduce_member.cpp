@@ -35,16 +35,16 @@ std::uint64_t peak_memory() {
   return static_cast<std::uint64_t>(usage.ru_maxrss) * 1024;
 }
 
-// A round begins when its group stands, and ends when the result is in this thread's hands.
+// A round begins with the call, and ends when the result is in this thread's hands.
 nlohmann::json round_line(const StepOutcome& outcome, const RoundWatch& watch) {
   const RoundReport& report = outcome.report.rounds.front();
   return {{"event", "round"},
           {"round", report.time.step},
-          {"began", seconds((report.ended - report.reducing).time_since_epoch())},
+          {"began", watch.began()},
+          {"stood", seconds((report.ended - report.reducing).time_since_epoch())},
           {"ended", watch.ended()},
           {"sent", watch.sent()},
           {"processor", watch.processor()},
-          {"matching", seconds(report.matching)},
           {"phases", round_event(report).at("phases")},
           {"members", report.view.count()},
           {"memory", peak_memory()},
@@ -53,10 +53,12 @@ nlohmann::json round_line(const StepOutcome& outcome, const RoundWatch& watch) {
 
 int average(Peer& peer, const BenchAllReduceMember& member, const Output& output) {
   RoundWatch watch;
+  Values values;
   for (std::uint64_t step = 1; step <= member.rounds; ++step) {
     StepRequest request;
     request.step = step;
-    request.values = known_values(peer.id(), step, peer.plan().elements);
+    values = known_values(peer.id(), step, peer.plan().elements, std::move(values));
+    request.values = values;
     watch.start();
     const auto outcome = peer.average(std::move(request)).wait();
     watch.stop();

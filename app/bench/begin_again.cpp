@@ -5,13 +5,11 @@
 #include <string>
 
 #include "app/bench/contender.hpp"
+#include "app/bench/known_sequence.hpp"
 #include "app/bench/member_processes.hpp"
 
 namespace moshpit {
 namespace {
-
-// Of sums of values in [-0.5, 0.5).
-constexpr double rounding = 1e-6;
 
 void add(BeginningAgain& slowest, const nlohmann::json& event) {
   slowest.normal = std::max(slowest.normal, event.at("normal").get<double>());
@@ -35,7 +33,7 @@ Result<BeginningAgain> begin_again(const BenchKillOptions& options, const Interr
   while (processes.somebody_runs() && !interrupt.requested()) {
     for (const auto& event : processes.read()) {
       add(slowest, event);
-      if (event.at("error") <= rounding) ++survivors;
+      if (event.at("error") <= rounding_of_mean) ++survivors;
     }
   }
   if (interrupt.requested() || survivors == options.peers - 1) return slowest;

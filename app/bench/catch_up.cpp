@@ -10,6 +10,7 @@
 
 #include "app/bench/match_log.hpp"
 #include "app/bench/member_processes.hpp"
+#include "app/bench/verdict.hpp"
 #include "app/commands.hpp"
 #include "app/interrupt.hpp"
 #include "app/output.hpp"
@@ -133,11 +134,14 @@ class BenchCatchUp {
         fmt::format("{:.2f} s, {:.0f} MB/s; {:.3f} bytes came for each of the state; the "
                     "bytes are {}",
                     seconds, received / seconds / 1e6, ratio, right ? "right" : "WRONG"));
+    Verdict{"times the bytes of the state", ratio, Verdict::Bound::at_most, 1.05}.tell(output_);
     if (before > 0 && beside > 0) {
       output_.say(
           fmt::format("a step of the others took {:.3f} s before and {:.3f} s meanwhile, "
                       "{:+.0f} % (medians)",
                       before, beside, 100 * (beside / before - 1)));
+      Verdict{"times as long a step of the others", beside / before, Verdict::Bound::at_most, 1.2}
+          .tell(output_);
     }
     output_.event({{"event", "report"},
                    {"bytes", options_.bytes},

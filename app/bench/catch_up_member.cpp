@@ -32,7 +32,7 @@ constexpr auto longest_download = 10min;
 // Often enough to strike a donor at a given fraction, and to see a short download at all.
 constexpr auto glance = 20ms;
 
-std::vector<float> state_values(const BenchCatchUpOptions& bench) {
+Values state_values(const BenchCatchUpOptions& bench) {
   return known_values(PeerId(), state_step, bench.bytes / sizeof(float));
 }
 

@@ -48,6 +48,7 @@ class RoundWatch {
   void stop();
   void tell(std::uint64_t round, double error) const;
 
+  double began() const { return began_; }
   double ended() const { return ended_; }
   // Processor time of this process between the two: steadier than the clock where others work too.
   double processor() const { return processor_; }

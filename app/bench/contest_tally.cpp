@@ -16,7 +16,7 @@ void ContestTally::saw(std::pair<std::uint64_t, std::uint64_t> number,
   all.sent += sighting.sent;
   all.processor += sighting.processor;
   all.error = std::max(all.error, sighting.error);
-  all.matching = std::max(all.matching, sighting.matching);
+  all.stood = std::max(all.stood, sighting.stood);
   all.memory = std::max(all.memory, sighting.memory);
   for (const auto& [phase, seconds] : sighting.phases) all.phases[phase] += seconds;
 }
@@ -67,8 +67,8 @@ std::vector<double> ContestTally::seconds() const {
   return sorted([](const ContestSighting& all) { return all.ended - all.began; });
 }
 
-std::vector<double> ContestTally::matching_seconds() const {
-  return sorted([](const ContestSighting& all) { return all.matching; });
+std::vector<double> ContestTally::seconds_in_standing_group() const {
+  return sorted([](const ContestSighting& all) { return all.ended - all.stood; });
 }
 
 std::map<std::string, double> ContestTally::phase_seconds() const {

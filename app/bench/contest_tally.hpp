@@ -13,12 +13,12 @@ namespace moshpit {
 
 // A round as one process saw it.
 struct ContestSighting {
-  double began = 0;  // where a group must be found first: when it stood
+  double began = 0;  // when this process called
   double ended = 0;  // when this process had the result
   std::uint64_t sent = 0;
   double processor = 0;
   double error = 0;
-  double matching = 0;  // until the group stood
+  double stood = 0;  // when its group did; where none must be found, when it called
   // RoundPhases, by name; those of other contenders are not known.
   std::map<std::string, double> phases = {};
   std::size_t members = 0;   // whose values are in the result
@@ -47,7 +47,8 @@ class ContestTally {
   // Of each round, from when its last process began until its last process had the result; the
   // shortest first.
   std::vector<double> seconds() const;
-  std::vector<double> matching_seconds() const;
+  // The same from when its group stood at the last process.
+  std::vector<double> seconds_in_standing_group() const;
   // Of one process and one round in the mean.
   std::map<std::string, double> phase_seconds() const;
 

@@ -7,7 +7,7 @@ namespace moshpit {
 namespace {
 
 ContestSighting sighting(double began, double ended) {
-  return {began, ended, 100, 0.25, 1e-8, 0.5, {{"sum", 2 * (ended - began)}}, 2, 7};
+  return {began, ended, 100, 0.25, 1e-8, began + 0.25, {{"sum", 2 * (ended - began)}}, 2, 7};
 }
 
 TEST(ContestTally, ARoundLastsFromItsLastBeginningToItsLastEnd) {
@@ -22,7 +22,7 @@ TEST(ContestTally, ARoundLastsFromItsLastBeginningToItsLastEnd) {
   EXPECT_EQ(tally.seconds(), (std::vector<double>{1.0, 1.5}));
   EXPECT_DOUBLE_EQ(tally.wire_bytes(), 200);
   EXPECT_DOUBLE_EQ(tally.processor_seconds(), 0.5);
-  EXPECT_EQ(tally.matching_seconds(), (std::vector<double>{0.5, 0.5}));
+  EXPECT_EQ(tally.seconds_in_standing_group(), (std::vector<double>{0.75, 1.25}));
   EXPECT_DOUBLE_EQ(tally.max_error(), 1e-8);
   EXPECT_EQ(tally.memory(), 7u);
   EXPECT_DOUBLE_EQ(tally.phase_seconds().at("sum"), (4.0 + 1.0 + 2.0 + 1.0) / 4);

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <fmt/format.h>
 
+#include "app/bench/known_sequence.hpp"
+
 namespace moshpit {
 namespace {
 
 // A loop thread runs when the system lets it: on a machine with more processes than cores it may
 // see its deadline so much later.
 constexpr double scheduling = 0.5;
-// Of sums of values in [-0.5, 0.5) in another order.
-constexpr double rounding = 1e-6;
 // Members tell of a round when its step has ended, and one that is frozen some seconds later. Older
 // ones are let go of when there are many.
 constexpr double longest_told_later = 120;
@@ -68,7 +68,7 @@ void Endurance::judge_time(std::size_t member, const EnduredRound& round) {
 }
 
 void Endurance::judge_bytes(const EnduredRound& round) {
-  if (round.error > rounding) {
+  if (round.error > rounding_of_mean) {
     found(fmt::format("R1: round {} is {:.1e} off the mean of its contributors",
                       round.id.substr(0, 8), round.error));
   }

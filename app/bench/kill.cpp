@@ -10,6 +10,7 @@
 
 #include "app/bench/begin_again.hpp"
 #include "app/bench/contender.hpp"
+#include "app/bench/known_sequence.hpp"
 #include "app/bench/match_log.hpp"
 #include "app/bench/member_processes.hpp"
 #include "app/bench/verdict.hpp"
@@ -142,7 +143,7 @@ class BenchKill {
       if (!seen) return output_.fail(seen.error());
     }
     report();
-    if (whole_) return same_bytes_ ? 0 : 1;
+    if (whole_) return same_bytes_ && error_ <= rounding_of_mean ? 0 : 1;
     return output_.fail(Error(ErrorCode::unreachable,
                               "Not every survivor finished a round that all peers had begun: a "
                               "larger --at strikes later."));

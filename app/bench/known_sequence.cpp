@@ -61,8 +61,8 @@ double error_of_mean(std::span<const float> values, std::uint64_t first,
                      std::span<const KnownSequence> members, double divisor) {
   if (members.empty()) return 1;
   const auto count = static_cast<double>(members.size());
-  double worst = 0;
   std::array<double, 1024> sums;
+  std::array<double, sums.size()> worst{};  // of each place of the sums: they do not wait in turn
   while (!values.empty()) {
     const auto part = values.first(std::min(values.size(), sums.size()));
     const auto sum = std::span(sums).first(part.size());
@@ -70,13 +70,12 @@ double error_of_mean(std::span<const float> values, std::uint64_t first,
     for (const KnownSequence& member : members) member.add_to(sum, first);
     for (std::size_t i = 0; i < part.size(); ++i) {
       const double error = std::abs(part[i] * (count / divisor) - sum[i]);
-      if (!std::isfinite(error)) return 1;
-      worst = std::max(worst, error);
+      worst[i] = std::max(worst[i], error < count ? error : count);  // also of what is no number
     }
     values = values.subspan(part.size());
     first += part.size();
   }
-  return worst / count;
+  return std::ranges::max(worst) / count;
 }
 
 }  // namespace moshpit

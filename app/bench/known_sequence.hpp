@@ -10,6 +10,9 @@
 
 namespace moshpit {
 
+// Of a mean of known values in fp32, with some roundings for each member that is added.
+inline constexpr double rounding_of_mean = 1e-6;
+
 class KnownSequence {
  public:
   // Of a member, by any number that is its own, in a step.

@@ -1,6 +1,8 @@
 #include "app/bench/known_values.hpp"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "app/bench/known_sequence.hpp"
 #include "base/bytes.hpp"
@@ -14,10 +16,10 @@ KnownSequence values_of(const PeerId& member, std::uint64_t step) {
 
 }  // namespace
 
-std::vector<float> known_values(const PeerId& member, std::uint64_t step, std::uint64_t elements) {
-  std::vector<float> values(elements);
-  values_of(member, step).copy_to(values);
-  return values;
+Values known_values(const PeerId& member, std::uint64_t step, std::uint64_t elements,
+                    Values spare) {
+  return Values::written(elements, std::move(spare),
+                         [&](std::span<float> values) { values_of(member, step).copy_to(values); });
 }
 
 double error_of(const RoundReport& round, std::uint64_t step, std::span<const float> values) {

@@ -3,14 +3,14 @@
 
 #include <cstdint>
 #include <span>
-#include <vector>
 
 #include "moshpit/peer.hpp"
 
 namespace moshpit {
 
-// Within [-0.5, 0.5), of this member in this step.
-std::vector<float> known_values(const PeerId& member, std::uint64_t step, std::uint64_t elements);
+// Within [-0.5, 0.5), of this member in this step; as Values::written().
+Values known_values(const PeerId& member, std::uint64_t step, std::uint64_t elements,
+                    Values spare = {});
 
 // The largest distance of any of the values after the first round of a step, to which all brought
 // their values of `step`, to the mean of the contributors that the report of this round names; what

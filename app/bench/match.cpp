@@ -6,6 +6,7 @@
 
 #include "app/bench/match_log.hpp"
 #include "app/bench/member_processes.hpp"
+#include "app/bench/verdict.hpp"
 #include "app/commands.hpp"
 #include "app/interrupt.hpp"
 #include "app/output.hpp"
@@ -52,7 +53,7 @@ class BenchMatch {
     if (kind == "member" && invite_.empty()) invite_ = event.at("invite");
     if (kind != "sighting") return;
     log_.saw({RoundTime{event.at("step"), event.at("round")}, event.at("group"),
-              event.at("members"), event.at("announced"), event.at("stood")});
+              event.at("members"), event.at("announced"), event.at("stood"), event.at("member")});
   }
 
   int report() const {
@@ -64,7 +65,8 @@ class BenchMatch {
                         {"full_groups", log_.full_groups()},
                         {"other_groups", log_.other_groups()},
                         {"outbound_only", options_.outbound_only},
-                        {"grouped", log_.grouped()}};
+                        {"grouped", log_.grouped()},
+                        {"least_grouped", log_.least_grouped()}};
     if (!times.empty()) {
       line["median_ms"] = quantile(times, 0.5);
       line["p95_ms"] = quantile(times, 0.95);
@@ -75,6 +77,11 @@ class BenchMatch {
     }
     output_.say(fmt::format("{} full groups, {} others; {:.1f} % of the rounds in a group",
                             log_.full_groups(), log_.other_groups(), 100 * log_.grouped()));
+    if (options_.outbound_only > 0) {
+      Verdict{"% of its rounds in a group, of the peer with the fewest", 100 * log_.least_grouped(),
+              Verdict::Bound::at_least, 100 * enough_grouped}
+          .tell(output_);
+    }
     output_.event(line);
     return is_good() ? 0 : 1;
   }

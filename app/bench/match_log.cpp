@@ -12,6 +12,9 @@ void MatchLog::saw(const MatchSighting& sighting) {
   ++group.sightings;
   group.announced = std::max(group.announced, sighting.announced);
   group.stood = std::max(group.stood, sighting.stood);
+  Rounds& rounds = rounds_[sighting.member];
+  ++rounds.all;
+  if (sighting.members == 0) ++rounds.alone;
 }
 
 std::size_t MatchLog::full_groups() const {
@@ -21,13 +24,18 @@ std::size_t MatchLog::full_groups() const {
 }
 
 double MatchLog::grouped() const {
-  std::size_t all = 0;
-  std::size_t alone = 0;
-  for (const auto& [key, group] : groups_) {
-    all += group.sightings;
-    if (group.members == 0) alone += group.sightings;
+  Rounds total;
+  for (const auto& [member, rounds] : rounds_) {
+    total.all += rounds.all;
+    total.alone += rounds.alone;
   }
-  return all == 0 ? 0 : 1 - static_cast<double>(alone) / static_cast<double>(all);
+  return total.grouped();
+}
+
+double MatchLog::least_grouped() const {
+  double least = grouped();
+  for (const auto& [member, rounds] : rounds_) least = std::min(least, rounds.grouped());
+  return least;
 }
 
 std::vector<double> MatchLog::milliseconds() const {

@@ -19,6 +19,7 @@ struct MatchSighting {
   std::size_t members = 0;
   double announced = 0;
   double stood = 0;
+  std::size_t member = 0;  // who saw it
 };
 
 class MatchLog {
@@ -34,6 +35,8 @@ class MatchLog {
 
   // Of the rounds of all members, the share that was not spent alone.
   double grouped() const;
+  // The same of the member that was alone most often.
+  double least_grouped() const;
 
   // Of each full group, from the last member's announcement until it stood at the last member, in
   // milliseconds, the shortest first.
@@ -50,7 +53,14 @@ class MatchLog {
     return group.members == side_ && group.sightings == side_;
   }
 
+  struct Rounds {
+    double all = 0;
+    double alone = 0;
+    double grouped() const { return all == 0 ? 0 : 1 - alone / all; }
+  };
+
   std::size_t side_;
+  std::map<std::size_t, Rounds> rounds_;  // by member
   std::map<std::pair<RoundTime, std::string>, Group> groups_;
 };
 

@@ -25,6 +25,18 @@ TEST(MatchLog, GroupsWithHolesAndMembersThatWereAloneAreNotFull) {
   EXPECT_NEAR(log.grouped(), 2.0 / 3, 1e-9);
 }
 
+TEST(MatchLog, OneMemberThatIsOftenAloneIsNotHiddenByTheOthers) {
+  MatchLog log(3);
+  for (std::uint64_t step = 1; step <= 4; ++step) {
+    const RoundTime time{step, 0};
+    log.saw({time, "a", 2, 1.0, 1.1, 0});
+    log.saw({time, "a", 2, 1.0, 1.1, 1});
+    log.saw({time, "b", step == 1 ? 2u : 0u, 1.0, 1.1, 2});
+  }
+  EXPECT_DOUBLE_EQ(log.grouped(), 0.75);
+  EXPECT_DOUBLE_EQ(log.least_grouped(), 0.25);
+}
+
 TEST(MatchLog, AGroupThatAMemberDoesNotKnowIsNotFull) {
   MatchLog log(2);
   log.saw({RoundTime{1, 0}, "a", 2, 1.0, 1.1});

@@ -42,6 +42,7 @@ nlohmann::json sighting(std::uint64_t index, const RoundReport& report) {
   const bool alone = report.members.empty();
   const double stood = seconds((report.ended - report.reducing).time_since_epoch());
   return {{"event", "sighting"},
+          {"member", index},
           {"step", report.time.step},
           {"round", report.time.round},
           {"group", alone ? "alone " + std::to_string(index) : report.id.text()},

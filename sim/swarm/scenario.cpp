@@ -67,6 +67,7 @@ class Run {
     ScenarioOutcome outcome;
     outcome.rounds = swarm_judge_.rounds();
     outcome.grouped = swarm_judge_.grouped();
+    outcome.least_grouped = swarm_judge_.least_grouped();
     outcome.bytes_per_peer = bytes_per_peer();
     if (joined && has_aftermath()) outcome.steps_to_agree = judge_aftermath();
     outcome.events = world_.events();
@@ -127,9 +128,9 @@ class Run {
     }
     options.poison = poison_of(index);
     options.repeats = index < scenario_.faults.repeat;
-    options.on_round_ended = [this, honest = options.poison == Poison::none](
+    options.on_round_ended = [this, index, honest = options.poison == Poison::none](
                                  const RoundReport& report, const WeightedVector& vector) {
-      swarm_judge_.round_ended(report, vector, honest);
+      swarm_judge_.round_ended(index, report, vector, honest);
     };
     return options;
   }

@@ -118,6 +118,7 @@ struct ScenarioOutcome {
   // Of the peers that were there from the beginning; with local work, of the first step only.
   std::vector<RoundRow> rounds;
   double grouped = 1;         // the share of all their rounds that were with somebody else
+  double least_grouped = 1;   // of the one that was alone most often
   double bytes_per_peer = 0;  // the mean of what they sent, of those that live
   std::uint64_t events = 0;   // of the world
   // With faults: steps that the slowest survivor took after the last fault until all agreed.

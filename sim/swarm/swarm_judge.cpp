@@ -28,9 +28,10 @@ SwarmJudge::SwarmJudge(const Scenario& scenario, Codec codec, bool faultless, Fi
       traffic_(findings, scenario.elements, codec) {}
 
 // With local work the values of later steps have left the mean that they began with.
-void SwarmJudge::round_ended(const RoundReport& report, const WeightedVector& vector, bool honest) {
-  ++rounds_ended_;
-  if (report.members.empty()) ++rounds_alone_;
+void SwarmJudge::round_ended(std::size_t peer, const RoundReport& report,
+                             const WeightedVector& vector, bool honest) {
+  all_.count(report);
+  of_peers_[peer].count(report);
   if (report.members.size() < scenario_.grid.side()) ++rounds_short_;
   const bool is_tallied = !scenario_.local_work || report.time.step == 1;
   if (is_tallied && honest) tally_.ended(report, vector);
@@ -75,19 +76,29 @@ void SwarmJudge::judge_punctuality() {
   const bool all_meet = is_full() && scenario_.outbound_only + scenario_.late == 0;
   if (!all_meet || rounds_short_ == 0) return;
   findings_.add("efficiency", fmt::format("{} of {} rounds of the peers were not in full groups",
-                                          rounds_short_, rounds_ended_));
+                                          rounds_short_, all_.ended));
 }
 
 // Whoever accepts no connections is in a group as well.
 void SwarmJudge::judge_company() {
   if (grouped() >= scenario_.grouped) return;
   findings_.add("company", fmt::format("{} of {} rounds of the peers were with nobody else",
-                                       rounds_alone_, rounds_ended_));
+                                       all_.alone, all_.ended));
 }
 
-double SwarmJudge::grouped() const {
-  if (rounds_ended_ == 0) return 1;
-  return 1 - static_cast<double>(rounds_alone_) / static_cast<double>(rounds_ended_);
+double SwarmJudge::least_grouped() const {
+  double least = 1;
+  for (const auto& [peer, rounds] : of_peers_) least = std::min(least, rounds.grouped());
+  return least;
+}
+
+void SwarmJudge::Rounds::count(const RoundReport& report) {
+  ++ended;
+  if (report.members.empty()) ++alone;
+}
+
+double SwarmJudge::Rounds::grouped() const {
+  return ended == 0 ? 1 : 1 - static_cast<double>(alone) / static_cast<double>(ended);
 }
 
 }  // namespace moshpit::sim

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -20,18 +21,30 @@ class SwarmJudge {
 
   // What an honest peer begins with. Before the first round.
   void brings(Values values, double weight) { tally_.brings(std::move(values), weight); }
-  // Of a peer that was there from the beginning.
-  void round_ended(const RoundReport& report, const WeightedVector& vector, bool honest);
+  // Of a peer that was there from the beginning, by its number.
+  void round_ended(std::size_t peer, const RoundReport& report, const WeightedVector& vector,
+                   bool honest);
   // All that is judged of the rounds of a peer that came late.
   void count_bytes(const RoundReport& report);
   // When all have taken their steps.
   void judge(std::size_t rounds_with_loss);
 
-  std::size_t rounds_ended() const { return rounds_ended_; }
-  double grouped() const;  // the share of the rounds that were with somebody else
+  std::size_t rounds_ended() const { return all_.ended; }
+  double grouped() const {
+    return all_.grouped();
+  }                              // the share of the rounds that were with somebody else
+  double least_grouped() const;  // the same of the peer that was alone most often
   const std::vector<RoundRow>& rounds() { return tally_.rows(); }
 
  private:
+  struct Rounds {
+    std::size_t ended = 0;
+    std::size_t alone = 0;
+
+    void count(const RoundReport& report);
+    double grouped() const;
+  };
+
   void judge_losses(std::size_t rounds_with_loss);
   void judge_exactness();
   void judge_punctuality();
@@ -44,8 +57,8 @@ class SwarmJudge {
   Findings& findings_;
   RoundTally tally_;
   TrafficJudge traffic_;
-  std::size_t rounds_ended_ = 0;
-  std::size_t rounds_alone_ = 0;
+  Rounds all_;
+  std::map<std::size_t, Rounds> of_peers_;
   std::size_t rounds_short_ = 0;  // in a group with holes
 };
 

@@ -38,12 +38,25 @@ Names verdict(bool faultless, LastRound last, std::size_t rounds_with_loss) {
     RoundReport report;
     report.time = {1, (ended - 1) / 4};
     report.members.resize(round.members);
-    judge.round_ended(report, WeightedVector({round.value}, 1), true);
+    judge.round_ended(ended % 4, report, WeightedVector({round.value}, 1), true);
   }
   judge.judge(rounds_with_loss);
   Names names;
   for (const Finding& finding : findings.all()) names.push_back(finding.judge);
   return names;
+}
+
+TEST(SwarmJudge, OnePeerThatIsOftenAloneIsNotHiddenByTheOthers) {
+  const Scenario scenario = full_grid();
+  Findings findings;
+  SwarmJudge judge(scenario, Codec::fp32, false, findings);
+  for (std::uint32_t ended = 0; ended < 8; ++ended) {
+    RoundReport report;
+    report.members.resize(ended == 7 ? 0 : 2);
+    judge.round_ended(ended % 4, report, WeightedVector({0}, 1), false);
+  }
+  EXPECT_EQ(judge.grouped(), 7.0 / 8);
+  EXPECT_EQ(judge.least_grouped(), 0.5);
 }
 
 TEST(SwarmJudge, WhereNothingGoesWrongAllMeetLoseNobodyAndHoldTheMean) {
@@ -64,7 +77,7 @@ TEST(SwarmJudge, TheBytesOfWhoCameLateCountToo) {
   report.time = {1, 0};
   report.members.resize(2);
   report.bytes_received = 1;  // less than a chunk's header
-  judge.round_ended(report, WeightedVector({0.0f}, 1), true);
+  judge.round_ended(0, report, WeightedVector({0.0f}, 1), true);
   EXPECT_TRUE(findings.all().empty());
   judge.count_bytes(report);
   ASSERT_EQ(findings.all().size(), 1u);

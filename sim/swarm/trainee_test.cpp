@@ -3,6 +3,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <fmt/format.h>
 #include <functional>
 #include <gtest/gtest.h>
 #include <map>
@@ -44,8 +45,13 @@ class LeastSquares final : public Study {
     most_rounds = std::max(most_rounds, report.rounds.size());
     rounds += report.rounds.size();
     for (const RoundReport& round : report.rounds) rounds_met += round.members.size() > 1 ? 1 : 0;
+    const auto averaged = [](const RoundReport& round) {
+      return round.outcome == RoundOutcome::averaged && round.chunks[0].contributors[round.self];
+    };
+    if (weight_ > 0 && std::ranges::any_of(report.rounds, averaged)) ++steps_with_a_say;
   }
   void handed_over(const StepRequest& request) override {
+    weight_ = request.weight;
     if (request.what == Averaged::change) given[request.step] = std::exchange(since_, {});
   }
 
@@ -53,10 +59,12 @@ class LeastSquares final : public Study {
   std::map<std::uint64_t, Samples> given;
   std::size_t most_rounds = 0;  // of a step
   std::size_t rounds = 0;
-  std::size_t rounds_met = 0;  // in which somebody else was there
+  std::size_t rounds_met = 0;        // in which somebody else was there
+  std::size_t steps_with_a_say = 0;  // in which what it brought went into a mean of several
 
  private:
   Random random_;
+  double weight_ = 0;  // of the step under way
   Duration takes_;
   int parts_ = 1;
   int part_ = 0;
@@ -115,6 +123,16 @@ class Course {
   std::uint64_t fewest_steps() const { return std::ranges::min(steps()); }
   std::uint64_t most_steps() const { return std::ranges::max(steps()); }
 
+  // Of the steps after one, up to another: those that wait for work. A step of the state follows at
+  // once where changes are averaged.
+  std::uint64_t steps_of_work(std::uint64_t after, std::uint64_t last) const {
+    std::uint64_t count = 0;
+    for (std::uint64_t step = after + 1; step <= last; ++step) {
+      count += plan_.changes == 0 || averaged_at(plan_, step) == Averaged::change;
+    }
+    return count;
+  }
+
   // The largest distance between two peers' parameters.
   float spread() const {
     float spread = 0;
@@ -142,7 +160,8 @@ class Course {
  private:
   std::vector<std::uint64_t> steps() const {
     std::vector<std::uint64_t> steps;
-    for (const Trainee* trainee : trainees_) steps.push_back(trainee->training().steps_begun());
+    for (Trainee* trainee : trainees_)
+      steps.push_back(trainee->participant().averager().steps_begun());
     return steps;
   }
 
@@ -154,12 +173,13 @@ class Course {
   std::vector<Trainee*> trainees_;
 };
 
-// Issue: to 1e-5 after 20 steps, with unequal batches and d = 2.
+// To 1e-5 after 20 steps of the optimizer, with unequal batches and d = 2.
 TEST(Trainee, ACollectiveBatchOverTheWholeProtocolIsOneLargeBatch) {
-  Course course(TrainingMode::collective, 9, Grid::create(3, 2).value(), 20);
+  constexpr std::uint64_t steps = 25;  // with those of the state
+  Course course(TrainingMode::collective, 9, Grid::create(3, 2).value(), steps);
   ASSERT_TRUE(course.finish(600s));
   TestModel one;
-  for (std::uint64_t step = 1; step <= 20; ++step) {
+  for (std::uint64_t step = 1; step <= steps; ++step) {
     Samples all;
     for (std::size_t i = 0; i < course.size(); ++i) {
       const Samples& given = course.study(i).given[step];
@@ -169,13 +189,17 @@ TEST(Trainee, ACollectiveBatchOverTheWholeProtocolIsOneLargeBatch) {
     one.compute_gradients(all);
     one.step();
   }
-  EXPECT_GE(one.optimizer_steps, 16);  // of 20, with 3 of the state and one for what is left
+  EXPECT_GE(one.optimizer_steps, 20);
+  float farthest = 0;
   for (std::size_t i = 0; i < course.size(); ++i) {
     EXPECT_EQ(course.study(i).model.optimizer_steps, one.optimizer_steps);
     for (std::size_t k = 0; k < TestModel::size; ++k) {
-      EXPECT_NEAR(course.study(i).model.parameters()[k], one.parameters()[k], 1e-5f);
+      const float distance = std::abs(course.study(i).model.parameters()[k] - one.parameters()[k]);
+      EXPECT_LE(distance, 1e-5f);
+      farthest = std::max(farthest, distance);
     }
   }
+  fmt::print("{:.1e} off one process after {} steps\n", farthest, one.optimizer_steps);
 }
 
 TEST(Trainee, EveryWayToTrainComesToTheSameModel) {
@@ -229,6 +253,30 @@ TEST(Trainee, WhoJoinsLateCatchesUp) {
     EXPECT_EQ(late.training().standing(), Training::Standing::level);
     EXPECT_LT(course.spread(), 1e-3f) << static_cast<int>(mode);
     EXPECT_GT(late.training().local_steps_given(), 10u);
+  }
+}
+
+// The state is so small that the download takes no time. The step that is under way when a peer
+// comes is without it; its work is in one of the two that follow.
+TEST(Trainee, WhoJoinsLateTrainsAtOnceAndCountsWithinTwoSteps) {
+  for (const TrainingMode mode : all_modes) {
+    for (const Duration comes : {60s, 61s, 62s, 63s, 64s}) {
+      Course course(mode, 5, Grid::create(8, 1).value(), 1000, 10);
+      World& world = course.world();
+      world.run_until(world.now() + comes);
+      const Time came = world.now();
+      const std::uint64_t at_coming = course.most_steps();
+      Trainee& late = course.add(true);
+      const auto trains = [&] { return late.trains() && late.training().local_steps() > 0; };
+      ASSERT_TRUE(world.run_until(trains, came + 60s));
+      const Duration until_first_batch = world.now() - came - course.study(5).takes();
+      ASSERT_TRUE(
+          world.run_until([&] { return course.study(5).steps_with_a_say > 0; }, came + 60s));
+      const std::uint64_t steps = course.steps_of_work(at_coming, late.training().steps_begun());
+      fmt::print("mode {}: trains after {:.2f} s, counts after {} steps\n", static_cast<int>(mode),
+                 seconds(until_first_batch), steps);
+      EXPECT_LE(steps, 2u);
+    }
   }
 }
 
@@ -292,25 +340,37 @@ TEST(Trainee, WhoseLastBatchOutlastsTheRunEndsAsTheOthersDid) {
   }
 }
 
+// Averaging steps from the end of a partition into halves, of which one is half as fast, until all
+// have begun a step that the faster one had not come to.
+std::uint64_t steps_to_heal(TrainingMode mode, Duration partition) {
+  Course course(mode, 8, Grid::create(3, 2).value(), 1000, 10);  // a step takes 4 s or so
+  World& world = course.world();
+  world.run_until(world.now() + 60s);
+  std::vector<Host*> ones;
+  std::vector<Host*> others;
+  for (std::size_t i = 0; i < 8; ++i) (i % 2 == 0 ? ones : others).push_back(&world.host(i));
+  const std::uint64_t at_splitting = course.most_steps();
+  world.split(ones, others);
+  for (std::size_t i = 1; i < 8; i += 2) course.study(i).slow_down(2, 1);
+  world.run_until(world.now() + partition);
+  const std::uint64_t at_healing = course.most_steps();
+  EXPECT_GT(course.fewest_steps(), at_splitting + 5) << "a half stood still";
+  EXPECT_GE(at_healing - course.fewest_steps(), 5u) << "there is nothing to heal";
+  world.heal();
+  const auto agree = [&] { return course.fewest_steps() > at_healing; };
+  EXPECT_TRUE(world.run_until(agree, world.now() + 100s));
+  return course.steps_of_work(at_healing, course.most_steps());
+}
+
 // Both halves go on by themselves, and become one run again.
 TEST(Trainee, APartitionHealsToOneStepCountWithinTwoSteps) {
   for (const TrainingMode mode : all_modes) {
-    Course course(mode, 8, Grid::create(3, 2).value(), 1000, 10);  // a step takes 4 s or so
-    World& world = course.world();
-    world.run_until(world.now() + 60s);
-    std::vector<Host*> ones;
-    std::vector<Host*> others;
-    for (std::size_t i = 0; i < 8; ++i) (i % 2 == 0 ? ones : others).push_back(&world.host(i));
-    world.split(ones, others);
-    world.run_until(world.now() + 120s);
-    const std::uint64_t at_healing = course.most_steps();
-    EXPECT_GT(course.fewest_steps(), 10u) << "a half stood still";
-    world.heal();
-    const auto agree_later = [&] {
-      return course.fewest_steps() > at_healing && course.most_steps() - course.fewest_steps() <= 1;
-    };
-    ASSERT_TRUE(world.run_until(agree_later, world.now() + 100s)) << static_cast<int>(mode);
-    EXPECT_LE(course.most_steps(), at_healing + 2) << static_cast<int>(mode);
+    for (const Duration partition : {100s, 102s, 123s}) {
+      const std::uint64_t steps = steps_to_heal(mode, partition);
+      fmt::print("mode {}, apart for {} s: one step count after {} steps\n", static_cast<int>(mode),
+                 seconds(partition), steps);
+      EXPECT_LE(steps, 2u);
+    }
   }
 }
 

@@ -17,8 +17,8 @@ MOSHPIT = sys.argv.pop(1) if len(sys.argv) > 1 else "moshpit"
 PATIENCE = 120
 FIELDS = {"event", "contender", "peers", "bytes", "codec", "encrypted", "congestion_control",
           "rounds", "rounds_without_somebody", "median_seconds", "sd_seconds", "memory",
-          "processor_seconds", "wire_bytes", "max_error", "matching_seconds", "phase_seconds",
-          "ratio_to_floor", "ratio_to_best_peer", "optimum_seconds"}
+          "processor_seconds", "wire_bytes", "max_error", "standing_group_seconds",
+          "phase_seconds", "ratio_to_floor", "ratio_to_best_peer", "optimum_seconds"}
 PHASES = {"transfer", "codec", "sum", "waiting"}
 
 
@@ -52,7 +52,8 @@ class AllReduce(unittest.TestCase):
             self.assertLess(line["wire_bytes"], 1.4 * moved)
         self.assertEqual(lines["floor"]["ratio_to_floor"], 1)
         self.assertGreater(lines["moshpit"]["max_error"], 0)  # it did compare
-        self.assertGreater(lines["moshpit"]["matching_seconds"], 0)
+        for name, compare in (("moshpit", self.assertLess), ("floor", self.assertEqual)):
+            compare(lines[name]["standing_group_seconds"], lines[name]["median_seconds"])
         self.assertGreater(lines["moshpit"]["memory"], 3 * 768 * 1024)
         phases = lines["moshpit"]["phase_seconds"]
         self.assertEqual(set(phases), PHASES)

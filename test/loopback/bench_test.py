@@ -26,6 +26,15 @@ class Bench(ProgramTest):
         words = ("--peers=16", "--grid=4x4", "--outbound-only=13", "--rounds=20", "--json")
         self.assertGreater(events(run("bench", "match", *words).stdout)[-1]["grouped"], 0.85)
 
+    def test_training_stands_still_for_some_time_in_every_mode(self):
+        for mode in ("moshpit-sgd", "collective", "outer"):
+            result = run("bench", "training", "--parameters", "256K", "--mode", mode, "--json")
+            self.assertEqual(result.returncode, 0, result.stdout)
+            report = events(result.stdout)[-1]
+            self.assertEqual(report["mode"], mode)
+            self.assertTrue(0 < report["least_seconds"] <= report["median_seconds"]
+                            <= report["most_seconds"], report)
+
     def test_a_member_is_killed_or_frozen_in_a_round(self):
         for words in ([], ["--freeze"], ["--victims", "2"]):
             words += ["--peers", "4", "--bytes", "2M", "--trials", "1", "--json"]
