@@ -92,6 +92,8 @@ class Averager {
   }
   // The newest step that anybody is known to have begun, and the wait for one newer than that.
   std::uint64_t newest_step() const { return matchmaking_.newest_step_seen(); }
+  // Whether there is a link to somebody who could come to a group: not to those who only watch.
+  bool anybody_there() const;
   Task<> await_newer_step(std::uint64_t step, Time deadline) {
     return matchmaking_.await_newer_step(step, deadline);
   }
@@ -167,7 +169,6 @@ class Averager {
   void move_on(RoundTime time, const std::optional<Group>& group);
   void note_group(RoundTime time, const std::optional<Group>& group);
   ShapeBook::Known coming_shape() const { return surveyor_.at(clock_ + 1); }
-  bool anybody_there() const { return network_.connected_to_anybody(); }
   Task<> sit_out_an_outage();
 
   Network& network_;

@@ -55,10 +55,12 @@ TEST(Offer, TheLastStateOfARunStandsWhenItsTrainerHasFinished) {
   plan.period = 1;
   plan.steps = 2;
   auto donor = Peer::start_run(plan, {}).value();
+  PeerOptions watching;  // it is there already, and nobody waits for it
+  watching.observer = true;
+  auto late = Peer::join_run(donor.invite(), "", 0, watching).value();
   auto trainer = Trainer::begin(donor, model).value();
   while (!trainer.finished()) trainer.after_batch(1);
   ASSERT_TRUE(trainer.finish());
-  auto late = Peer::join_run(donor.invite(), "", 0, {}).value();
   const RunState state = late.download_state(60s).value();
   EXPECT_EQ(state.step, trainer.steps_begun());
   EXPECT_EQ(state.values[0], parameters[0]);

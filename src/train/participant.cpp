@@ -158,7 +158,7 @@ bool Participant::is_last(std::uint64_t step) const {
 }
 
 Task<> Participant::await_next_step(std::uint64_t step) {
-  if (is_last(step + 1) || !network_.connected_to_anybody()) co_return;
+  if (is_last(step + 1) || !averager_->anybody_there()) co_return;
   const Time until = network_.loop().now() + averager_->for_latecomers();
   co_await averager_->await_newer_step(step, until);
 }

@@ -284,6 +284,15 @@ TEST(Peer, WhoOnlyWatchesIsNotAmongTheConnected) {
   EXPECT_FALSE(watcher.snapshot().connected.empty());
 }
 
+TEST(Peer, WhoIsAloneWaitsForNobodyBecauseItIsWatched) {
+  auto alone = Peer::start_run(small_plan(), {}).value();
+  PeerOptions watching;
+  watching.observer = true;
+  const auto watcher = Peer::join_run(alone.invite(), "", 0, watching).value();
+  const auto outcome = alone.average({.values = std::vector<float>(10, 1)}).wait().value();
+  EXPECT_EQ(outcome.report.rounds.front().matching, Duration{0});
+}
+
 class Line {
  public:
   explicit Line(float value) : parameters_(10, value), gradients_(10) {}
