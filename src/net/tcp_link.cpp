@@ -8,15 +8,11 @@ namespace moshpit {
 namespace {
 
 // How much plaintext may wait for a receiver before reading pauses: what a few reads bring.
-constexpr std::size_t read_ahead_limit = 512 * 1024;
+constexpr std::size_t read_ahead_limit = 256 * 1024;
 
 // So much is read at most when the system says that there is something: to be told takes longer
-// than to read a frame, and others wait meanwhile. It is twice what is written in a turn, so that
-// what comes is read while the caches still hold it.
-constexpr std::size_t read_at_once = 512 * 1024;
-
-// After so long a batch the loop sees to what has come, on any link, before it writes the next one.
-constexpr std::size_t long_batch = 64 * 1024;
+// than to read a frame, and others wait meanwhile.
+constexpr std::size_t read_at_once = 256 * 1024;
 
 // A limited peer sends in batches of about this time, so that links that take turns, and control
 // frames behind a batch, do not wait for long.
@@ -155,15 +151,13 @@ std::size_t TcpLink::take_in() {
 
 Task<> TcpLink::write_loop() {
   bool sound = true;
-  bool gives_way = false;
   while (sound && !mute_) {
     co_await outgoing_.wait();  // no deadline: send() and close() end it
-    if (gives_way || !stream_.has_room()) co_await stream_.writable(no_deadline);
+    if (!stream_.has_room()) co_await stream_.writable(no_deadline);
     const Time turn = turn_to_write();
     co_await loop_.sleep_until(turn);
     Waiting<bool> encrypted(loop_, no_deadline);
     begin_batch(Fulfilment(encrypted));
-    gives_way = in_flight_ >= long_batch;
     if (errand_) co_await encrypted;
     errand_.reset();
     const bool sent = co_await stream_.flush(no_deadline);
