@@ -93,7 +93,6 @@ std::pair<Footprint, Footprint> Endurance::growth(std::size_t member, double beg
   const auto found = footprints_.find(member);
   if (found == footprints_.end()) return {};
   const double quarter = (end - begin) / 4;
-  if (found->second.front().at > begin + quarter) return {};  // it was still filling its caches
   return {largest(found->second, begin + quarter, begin + 2 * quarter),
           largest(found->second, end - quarter, end)};
 }

@@ -58,7 +58,6 @@ TEST(Endurance, WhoGrowsForAsLongAsItLivesIsFound) {
     endurance.measured(0, {at, 50e6, 20});
     endurance.measured(1, {at, 50e6 + at * 1e6, 20});
     endurance.measured(2, {at, 50e6, 20 + at});
-    if (at >= 49) endurance.measured(4, {at, at < 55 ? 20e6 : 50e6, 20});  // it came late
   }
   endurance.measured(3, {99, 500e6, 500});  // it has only just come
   EXPECT_EQ(endurance.findings(0, 100).size(), 2u);

@@ -357,9 +357,11 @@ std::uint64_t steps_to_heal(TrainingMode mode, Duration partition) {
   EXPECT_GT(course.fewest_steps(), at_splitting + 5) << "a half stood still";
   EXPECT_GE(at_healing - course.fewest_steps(), 5u) << "there is nothing to heal";
   world.heal();
-  const auto agree = [&] { return course.fewest_steps() > at_healing; };
+  const auto agree = [&] {
+    return course.fewest_steps() > at_healing && course.most_steps() - course.fewest_steps() <= 1;
+  };
   EXPECT_TRUE(world.run_until(agree, world.now() + 100s));
-  return course.steps_of_work(at_healing, course.most_steps());
+  return course.most_steps() - at_healing;
 }
 
 // Both halves go on by themselves, and become one run again.
