@@ -6,6 +6,7 @@
 
 #include "base/assert.hpp"
 #include "base/random.hpp"
+#include "model/softmax.hpp"
 
 namespace moshpit {
 namespace {
@@ -13,20 +14,6 @@ namespace {
 // Images evaluated at once: enough that the weights are read seldom, and 0.8 MB of pixels stay in
 // the cache.
 constexpr std::size_t evaluation_batch = 256;
-
-// Cross-entropy of one example; its scores become probabilities. Subtracting the largest keeps
-// exp() in range.
-double softmax_loss(std::span<float> scores, std::size_t label) {
-  const float largest = *std::max_element(scores.begin(), scores.end());
-  const double chosen = scores[label] - largest;
-  double sum = 0;
-  for (float& score : scores) {
-    score = std::exp(score - largest);
-    sum += score;
-  }
-  for (float& score : scores) score = static_cast<float>(score / sum);
-  return std::log(sum) - chosen;
-}
 
 void draw_weights(Random& random, std::span<float> weights, std::size_t fan_in) {
   const double deviation = std::sqrt(2.0 / static_cast<double>(fan_in));
@@ -36,7 +23,7 @@ void draw_weights(Random& random, std::span<float> weights, std::size_t fan_in) 
 }  // namespace
 
 MlpKernels mlp_kernels() {
-#if defined(MOSHPIT_MLP_AVX2)
+#if defined(MOSHPIT_MODEL_AVX2)
   if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) return mlp_kernels_avx2();
 #endif
   return mlp_kernels_portable();
@@ -82,11 +69,8 @@ double Mlp::loss_and_gradient(std::span<const float> parameters, const Batch& ba
   const float share = 1.0f / static_cast<float>(batch.size());
   double loss = 0;
   for (std::size_t i = 0; i < batch.size(); ++i) {
-    MOSHPIT_ASSERT(batch.labels[i] < shape_.classes);
     const auto scores = std::span(scores_).subspan(i * shape_.classes, shape_.classes);
-    loss += softmax_loss(scores, batch.labels[i]);
-    scores[batch.labels[i]] -= 1.0f;  // the slope by a score is its probability minus the truth
-    for (float& slope : scores) slope *= share;
+    loss += softmax_loss_and_slope(scores, batch.labels[i], share);
   }
   work_.gradient = gradient.data();
   kernels_.backward(work_);
