@@ -319,6 +319,19 @@ TEST(ModuleVectors, MasksAndCountersStayWithTheirPeer) {
   EXPECT_EQ(ModuleVectors::of(*network, nullptr).value().buffers().size(), 8u);
 }
 
+TEST(ModuleVectors, ALatecomerGoesOnWithStatisticsThatHaveNoMomentum) {
+  const auto options = torch::nn::BatchNormOptions(3).momentum(c10::nullopt);
+  torch::nn::Sequential early{torch::nn::BatchNorm1d(options)};
+  torch::nn::Sequential late{torch::nn::BatchNorm1d(options)};
+  auto of_early = ModuleVectors::of(*early, nullptr).value();
+  auto of_late = ModuleVectors::of(*late, nullptr).value();
+  for (int batch = 0; batch < 5; ++batch) early->forward(inputs());
+  std::ranges::copy(of_early.state(), of_late.state().begin());
+  for (auto* network : {&early, &late}) (*network)->forward(inputs() + 1);
+  EXPECT_EQ(copied(of_late.buffers()), copied(of_early.buffers()));
+  EXPECT_EQ(of_late.buffers().back(), 6);
+}
+
 TEST(ModuleVectors, TheLearningRateIsSetInEveryGroup) {
   auto network = small_network();
   auto optimizer = optimizer_for(5, network);

@@ -50,9 +50,8 @@ class TorchModel(TrainedModel):
                                             "module: give it module.parameters().")
         if not average_moments:
             self.own_memory = np.ones(1, np.float32)  # is zero when the optimizer is to forget
-        # Masks of -inf and counters are no statistics: they stay with their peer.
-        self._statistics = [name for name, buffer in module.named_buffers()
-                            if buffer.is_floating_point() and buffer.isfinite().all()]
+        self._statistics = [name for name, _ in module.named_buffers()
+                            if _is_statistic(module, name)]
         self._copies = {part: self._room_for(part) for part in
                         ("parameters", "gradients", "statistics", "optimizer_state")}
 
@@ -115,7 +114,7 @@ class TorchModel(TrainedModel):
             return
         for copy, tensor in zip(self._copies[part], self._tensors(part)):
             if copy.data_ptr() != tensor.data_ptr():
-                tensor.copy_(copy)
+                tensor.copy_(copy if tensor.is_floating_point() else copy.round())
 
     def gradients_are_finite(self) -> bool:
         gradients = [parameter.grad for parameter in self._parameters()
@@ -195,6 +194,15 @@ class TorchModel(TrainedModel):
         setattr(self, part, flat.numpy())
         pieces = flat.split([shape.numel() for shape in shapes])
         return tuple(piece.view(shape) for piece, shape in zip(pieces, shapes))
+
+
+def _is_statistic(module: torch.nn.Module, name: str) -> bool:
+    """Masks of -inf and integers stay with their peer, but for a count that weighs batches."""
+    owner, _, own_name = name.rpartition(".")
+    if own_name == "num_batches_tracked":
+        return getattr(module.get_submodule(owner), "momentum", 0) is None
+    buffer = module.get_buffer(name)
+    return buffer.is_floating_point() and bool(buffer.isfinite().all())
 
 
 def _lies_alike(one: Tensor, other: Tensor) -> bool:

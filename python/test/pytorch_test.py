@@ -98,6 +98,20 @@ class TorchModel(Test):
         self.assertEqual(trained.statistics.size, 4 + 4)
         self.assertEqual(trained.optimizer_state.size, 2 * parameters + 6, "and steps seen by six")
 
+    def test_a_latecomer_goes_on_with_statistics_that_have_no_momentum(self):
+        networks = [torch.nn.BatchNorm1d(3, momentum=None) for _ in range(2)]
+        early, late = (moshpit.TorchModel(network, torch.optim.SGD(network.parameters(), 0.1))
+                       for network in networks)
+        inputs = torch.randn(8, 3)
+        for _ in range(5):
+            networks[0](inputs)
+        early.fetch("statistics")
+        late.statistics[:] = early.statistics
+        late.store("statistics")
+        for network in networks:
+            network(inputs + 1)
+        self.assertTrue(torch.equal(networks[0].running_mean, networks[1].running_mean))
+
     def test_what_is_frozen_stays_and_does_not_travel(self):
         network = small_network()
         network[0].requires_grad_(False)

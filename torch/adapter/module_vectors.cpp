@@ -71,6 +71,21 @@ bool is_constant(const Tensor& buffer) {
   return !buffer.is_floating_point() || !buffer.isfinite().all().item<bool>();
 }
 
+// A batch normalisation without a momentum weighs a batch by how many it has seen: a late peer that
+// counted from zero would replace the statistics of the run by those of its first batch.
+template <class... Normalisations>
+std::vector<Tensor> counters_of(torch::nn::Module& module) {
+  std::vector<Tensor> counters;
+  const auto add = [&](const auto* one) {
+    if (!one || one->options.momentum() || !one->options.track_running_stats()) return;
+    counters.push_back(one->num_batches_tracked);
+  };
+  auto parts = module.modules(false);
+  (add(module.as<Normalisations>()), ...);
+  for (const auto& part : parts) (add(part->as<Normalisations>()), ...);
+  return counters;
+}
+
 // A tensor registered twice (shared weights) counts once.
 bool is_new(TensorSet& seen, const Tensor& tensor) {
   return seen.insert(tensor.unsafeGetTensorImpl()).second;
@@ -138,6 +153,10 @@ Result<void> ModuleVectors::collect() {
                      "module.parameters()");
       }
     }
+  }
+  using torch::nn::BatchNorm1d, torch::nn::BatchNorm2d, torch::nn::BatchNorm3d;
+  for (Tensor& counter : counters_of<BatchNorm1d, BatchNorm2d, BatchNorm3d>(*module_)) {
+    counter.set_data(counter.to(torch::kFloat32));
   }
   for (const auto& item : module_->named_buffers()) {
     if (!is_new(seen, item.value()) || is_constant(item.value())) continue;

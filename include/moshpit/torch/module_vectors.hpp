@@ -33,9 +33,10 @@ class ModuleVectors {
  public:
   // `optimizer` may be null; else it is SGD, Adam, AdamW or Lamb over parameters of this module.
   // Buffers of other types than floats, and those that are not finite, as a mask of -inf, are
-  // constants: they stay what they are at each peer. Errors: invalid_argument, with a sentence, for
-  // any other optimizer, for parameters and statistics that are not float32, for parameters that
-  // share their memory and are not one tensor, and for a module on several devices.
+  // constants: they stay what they are at each peer. But the count of a batch normalisation without
+  // a momentum becomes a float, and is averaged. Errors: invalid_argument, with a sentence, for any
+  // other optimizer, for parameters and statistics that are not float32, for parameters that share
+  // their memory and are not one tensor, and for a module on several devices.
   static Result<ModuleVectors> of(torch::nn::Module& module, torch::optim::Optimizer* optimizer);
 
   // What a Trainer takes (moshpit/trainer.hpp). Requires: an optimizer; this object stays where it
