@@ -14,6 +14,9 @@ namespace moshpit {
 std::optional<std::uint64_t> lost_in(const MemberStatus& member,
                                      const std::vector<MemberStatus>& all);
 
+// What it offers to late peers, as "3fa9c2d1@12": digest and step. Nothing if it offers none.
+std::optional<std::string> state_of(const MemberStatus& member);
+
 // Its lines, with a heading. `grid`: of the run.
 std::vector<std::string> member_table(const Grid& grid, const std::vector<MemberStatus>& members);
 

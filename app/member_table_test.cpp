@@ -33,6 +33,15 @@ TEST(MemberTable, TellsNoLossOfWhoeverHasNotBegun) {
   EXPECT_EQ(member_table(*Grid::parse("3"), all)[1].find("0.500"), std::string::npos);
 }
 
+TEST(MemberTable, TellsWhichStateAMemberHolds) {
+  std::vector<MemberStatus> all{member(1, 13), member(2, 13)};
+  all[0].state_step = 12;
+  all[0].state_digest = 0x0fa9c2d1'00000001;
+  const auto lines = member_table(*Grid::parse("3"), all);
+  EXPECT_EQ(lines[1].find("0fa9c2d1@12"), lines[0].find("state"));
+  EXPECT_EQ(lines[2].find('@'), std::string::npos) << lines[2];
+}
+
 TEST(MemberTable, TellsWhereAMemberMeetsOthersOnlyIfThereAreSeveralPlaces) {
   const std::vector<MemberStatus> all{member(1, 5)};
   EXPECT_NE(member_table(*Grid::parse("3x3"), all)[1].find("(*)"), std::string::npos);

@@ -23,11 +23,13 @@ struct StatusOptions {
 
 nlohmann::json as_json(const MemberStatus& member, const std::vector<MemberStatus>& all) {
   const auto lost = lost_in(member, all);
+  const auto state = state_of(member);
   return {{"peer", member.id.text()},
           {"step", member.step},
           {"local_steps", member.local_steps},
           {"loss", member.local_steps > 0 ? nlohmann::json(member.loss) : nlohmann::json()},
           {"place", member.place},
+          {"state", state ? nlohmann::json(*state) : nlohmann::json()},
           {"addresses", member.addresses},
           {"lost_in", lost ? nlohmann::json(*lost) : nlohmann::json()}};
 }

@@ -153,6 +153,8 @@ void add_standings(py::module_& module) {
       .def_readonly("loss", &MemberStatus::loss)
       .def_readonly("place", &MemberStatus::place)
       .def_readonly("addresses", &MemberStatus::addresses)
+      .def_readonly("state_step", &MemberStatus::state_step)
+      .def_readonly("state_digest", &MemberStatus::state_digest)
       .def("__repr__", &described);
 }
 

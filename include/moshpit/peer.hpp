@@ -81,6 +81,10 @@ struct MemberStatus {
   std::string place;
   std::vector<std::string> addresses;
   std::vector<PastLoss> lost;  // whom it lost in its rounds: the last four, the newest last
+  // The newest state that it offers to late peers: of which step, and the first bytes of its
+  // digest, equal at members that hold the same bytes of the same step. 0: it offers none.
+  std::uint64_t state_step = 0;
+  std::uint64_t state_digest = 0;
 };
 
 // How far the peers of a collective run are with the batch that they make together. In a large run

@@ -88,6 +88,8 @@ class MemberStatus:
     loss: float
     place: str
     addresses: List[str]
+    state_step: int
+    state_digest: int
 
 class _Options(TypedDict, total=False):
     listen: str

@@ -36,6 +36,9 @@ class Donor final : public Service {
   // loop's thread would hear nobody: it is for the caller's.
   std::vector<HashedState> offer(std::uint64_t step, HashedState state);
 
+  // Requires: something was offered.
+  const StateOffer& newest() const { return states_.back().offer; }
+
   // This peer averages, and needs no state any more.
   void is_level(const PeerId& peer);
 

@@ -1,6 +1,7 @@
 #include "train/member_progress.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "loop/task_group.hpp"
@@ -132,6 +133,12 @@ void MemberProgress::publish(std::uint64_t local_steps, double loss) {
   if (!board_) news_.set();  // peers of a collective run tell one another often enough
 }
 
+void MemberProgress::note_state(const StateOffer& offer) {
+  progress_.state_step = offer.step;
+  std::memcpy(&progress_.state_digest, offer.state.data(), sizeof(progress_.state_digest));
+  if (published_ && !board_) news_.set();
+}
+
 Task<> MemberProgress::tell() {
   // The work that a peer of a collective run tells of belongs to the step at which it was noted.
   if (!board_) progress_.step = std::max(progress_.step, averager_.steps_begun());
@@ -225,9 +232,9 @@ Task<std::vector<MemberStatus>> MemberProgress::members() {
   for (const Standing& standing : standings) {
     const Progress& progress = standing.progress;
     if (progress.left) continue;
-    MemberStatus status{standing.member.id, progress.step,  progress.local_steps,
-                        progress.loss,      progress.place, {},
-                        progress.lost};
+    MemberStatus status{standing.member.id, progress.step,       progress.local_steps,
+                        progress.loss,      progress.place,      {},
+                        progress.lost,      progress.state_step, progress.state_digest};
     for (const Address& address : standing.member.addresses) {
       status.addresses.push_back(address.text());
     }

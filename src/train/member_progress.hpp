@@ -27,6 +27,8 @@ class MemberProgress {
 
   // To be told by follow(), which takes the latest if this is called often.
   void publish(std::uint64_t local_steps, double loss);
+  // The newest state that this peer offers.
+  void note_state(const StateOffer& offer);
   // What a peer of a collective run has done since it last handed over work, and what all have.
   void note_work(double samples, double samples_per_second);
   RunProgress of_the_batch();

@@ -128,6 +128,12 @@ std::optional<DownloadProgress> Participant::download_progress() const {
   return catch_up_->download().progress();
 }
 
+std::vector<HashedState> Participant::offer_state(std::uint64_t step, HashedState state) {
+  std::vector<HashedState> unneeded = donor_.offer(step, std::move(state));
+  if (progress_) progress_->note_state(donor_.newest());
+  return unneeded;
+}
+
 Task<StepOutcome> Participant::average(StepRequest request) {
   const bool next = request.step == 0;
   if (next && keeps_up_.running() == 0) {

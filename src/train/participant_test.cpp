@@ -88,6 +88,29 @@ TEST(Participant, MembersSeeWhatTheOthersPublish) {
   EXPECT_EQ(company.first->members->front().loss, 0.5);
 }
 
+TEST(Participant, MembersTellByADigestWhetherTheyHoldTheSame) {
+  Company company(10);
+  const std::vector<Member*> others{&company.add(), &company.add(), &company.add()};
+  for (Member* other : others) other->publish(1);
+  company.world.run_until(company.world.now() + 2s);
+  for (Member* other : others) {
+    const std::vector<float> state(10, other == others.back() ? 2.0f : 1.0f);
+    other->participant.offer_state(7, HashedState(state));
+  }
+  company.world.run_until(company.world.now() + 2s);
+  company.first->look_around();
+  ASSERT_TRUE(company.world.run_until([&] { return company.first->members.has_value(); },
+                                      company.world.now() + 10s));
+  std::map<PeerId, std::uint64_t> digests;
+  for (const MemberStatus& member : *company.first->members) {
+    EXPECT_EQ(member.state_step, 7u);
+    digests[member.id] = member.state_digest;
+  }
+  const auto of = [&](std::size_t host) { return digests.at(company.world.host(host).id()); };
+  EXPECT_EQ(of(1), of(2));
+  EXPECT_NE(of(1), of(3));
+}
+
 // After every batch of a small model, that is.
 TEST(Participant, WhatIsPublishedOftenIsToldNowAndThen) {
   Company company(10);

@@ -266,6 +266,8 @@ Bytes encode(const Progress& progress) {
   message.set_samples(progress.samples);
   message.set_samples_per_second(progress.samples_per_second);
   message.set_left(progress.left);
+  message.set_state_step(progress.state_step);
+  message.set_state_digest(progress.state_digest);
   for (const PastLoss& loss : progress.lost) {
     wire::PastLoss& lost = *message.add_lost();
     lost.set_peer(to_wire(loss.peer));
@@ -285,6 +287,8 @@ std::optional<Progress> decode_progress(ByteView bytes) {
   Progress progress{message.step(),  message.local_steps(), message.loss(),
                     message.place(), message.samples(),     message.samples_per_second(),
                     message.left()};
+  progress.state_step = message.state_step();
+  progress.state_digest = message.state_digest();
   if (static_cast<std::size_t>(message.lost_size()) > Progress::most_lost) return std::nullopt;
   for (const wire::PastLoss& one : message.lost()) {
     const auto loss = loss_from_wire(one);

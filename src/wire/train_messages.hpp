@@ -79,6 +79,8 @@ struct Progress {
   double samples_per_second = 0;
   bool left = false;             // the run
   std::vector<PastLoss> lost{};  // in its rounds, the newest last
+  std::uint64_t state_step = 0;  // as in MemberStatus
+  std::uint64_t state_digest = 0;
 };
 
 Bytes encode(const TrainQuestion& question);
