@@ -8,8 +8,7 @@ if(program_tests)
   list(REMOVE_ITEM program_sources ${program_tests})
 endif()
 list(REMOVE_ITEM program_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp
-     ${CMAKE_CURRENT_SOURCE_DIR}/without_torch.cpp ${CMAKE_CURRENT_SOURCE_DIR}/torch_learners.cpp
-     ${CMAKE_CURRENT_SOURCE_DIR}/torch_experiment.cpp)
+     ${CMAKE_CURRENT_SOURCE_DIR}/without_torch.cpp ${CMAKE_CURRENT_SOURCE_DIR}/torch_learners.cpp)
 # The files of the live page are compiled into the program.
 foreach(file index.html:text/html style.css:text/css icon.svg:image/svg+xml page.js:text/javascript words.js:text/javascript svg.js:text/javascript
         groups.js:text/javascript curve.js:text/javascript lists.js:text/javascript)
@@ -58,7 +57,7 @@ if(TARGET moshpit_torch_adapter)
 endif()
 # The same program with the models that need LibTorch, which moshpit becomes when a run trains one of them.
 if(TARGET moshpit_torch)
-  add_executable(moshpit_torch_program main.cpp torch_learners.cpp torch_experiment.cpp)
+  add_executable(moshpit_torch_program main.cpp torch_learners.cpp)
   set_target_properties(moshpit_torch_program PROPERTIES OUTPUT_NAME moshpit-torch)
   target_link_libraries(moshpit_torch_program PRIVATE moshpit_commands moshpit_torch)
   add_dependencies(moshpit_program moshpit_torch_program)

@@ -32,6 +32,13 @@ void when_called(CLI::App& command, const std::shared_ptr<Options>& options, Run
   });
 }
 
+void declare_results(CLI::App& command, std::string& folder) {
+  command
+      .add_option("--results", folder,
+                  "Folder in which finished runs are kept, and found again by the next call")
+      ->capture_default_str();
+}
+
 void declare_resnet(CLI::App& experiment, int& exit_code) {
   auto options = std::make_shared<ResNetExperiment>();
   CLI::App* command = experiment.add_subcommand(
@@ -42,7 +49,7 @@ void declare_resnet(CLI::App& experiment, int& exit_code) {
       ->capture_default_str();
   command
       ->add_option("--model", options->model,
-                   "mlp, one hidden layer; or resnet, a small residual network (needs LibTorch)")
+                   "resnet, a small residual network; or mlp, one hidden layer")
       ->check(CLI::IsMember({"mlp", "resnet"}))
       ->capture_default_str();
   std::vector<std::string> words;
@@ -58,24 +65,18 @@ void declare_resnet(CLI::App& experiment, int& exit_code) {
       ->check(number_from(0.01, 10'000.0));
   command->add_option("--data", options->data,
                       "Folder with a data set in IDX format; digits are drawn without it");
-  command->add_flag("--quick", options->quick,
-                    "20 minutes of two processors for 16 devices, two hours for 81");
-  command->add_flag("--other-speeds", options->other_speeds,
-                    "Also with devices a quarter slower and faster, where --quick leaves that out");
+  command->add_flag("--quick", options->quick, "In at most 20 minutes of two processors");
   command->add_option("--seeds", options->seeds, "Runs of each method as it is compared")
       ->check(whole_number())
       ->check(CLI::Range(1, 100))
       ->capture_default_str();
-  command
-      ->add_option("--results", options->results,
-                   "Folder in which finished runs are kept, and found again by the next call")
-      ->capture_default_str();
+  declare_results(*command, options->results);
   command->add_option("--plot", options->plot, "Draw accuracy against time into this SVG file");
   command->footer(
       "Examples:\n"
       "  moshpit experiment resnet --cluster heterogeneous --quick --data fashion-mnist\n"
       "  moshpit experiment resnet --cluster homogeneous --json\n"
-      "  moshpit experiment resnet --model resnet --quick --data fashion-mnist\n");
+      "  moshpit experiment resnet --model mlp --quick --passes 10 --methods ar-sgd,moshpit-sgd\n");
   when_called(*command, options, run_resnet_experiment, exit_code);
 }
 
@@ -89,10 +90,7 @@ void declare_albert(CLI::App& experiment, int& exit_code) {
       ->add_option("--steps", options->steps,
                    "Of the optimizer; without it, 40 with --quick and else 500")
       ->check(CLI::Range(5, 1'000'000));
-  command
-      ->add_option("--results", options->results,
-                   "Folder in which finished runs are kept, and found again by the next call")
-      ->capture_default_str();
+  declare_results(*command, options->results);
   command->add_option("--plot", options->plot, "Draw loss against time into this SVG file");
   command->footer(
       "Examples:\n"
@@ -201,6 +199,7 @@ void declare_federated(CLI::App& experiment, int& exit_code) {
       ->capture_default_str();
   command->add_option("--seed", plan.seed, "The first of them")->capture_default_str();
   command->add_flag("--quick", options->quick, "In at most 20 minutes of two processors");
+  declare_results(*command, options->results);
   command->add_option("--plot", options->plot, "Draw accuracy against samples into this SVG file");
   command->footer(
       "Examples:\n"

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "app/run_settings.hpp"
-#include "experiment/training/model.hpp"
+#include "data/dataset.hpp"
 #include "model/learner.hpp"
 #include "moshpit/result.hpp"
 
@@ -53,13 +53,6 @@ Error become_torch_program();
 // Of needs_torch(settings). Requires: has_torch().
 Result<std::unique_ptr<Learner>> make_torch_learner(const RunSettings& settings,
                                                     const OwnData& data);
-
-// What an experiment trains: a residual network for small images (small_resnet()) with so many
-// channels in its first stage. Normalisation is by the batch in training. For evaluation it is by
-// what parameters find in some of the training images, so that nobody has running statistics of
-// its own, and the mean of all devices' parameters is judged by what belongs to it. Requires:
-// has_torch().
-std::unique_ptr<Model> make_torch_model(std::size_t width, const Dataset& data);
 
 // An ALBERT of any size, and the text that it learns.
 struct AlbertChoice {

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "app/learners.hpp"
-#include "base/assert.hpp"
 
 namespace moshpit {
 namespace {
@@ -51,11 +50,6 @@ Result<AlbertParts> make_albert_parts(const AlbertChoice&, std::size_t) { return
 
 Result<std::unique_ptr<Learner>> make_torch_learner(const RunSettings&, const OwnData&) {
   return not_there();
-}
-
-std::unique_ptr<Model> make_torch_model(std::size_t, const Dataset&) {
-  MOSHPIT_ASSERT(false);  // only whoever has LibTorch makes one
-  return nullptr;
 }
 
 }  // namespace moshpit

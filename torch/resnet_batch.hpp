@@ -12,9 +12,6 @@ namespace moshpit {
 // The mean loss of the batch in nats, with its way back to the parameters.
 torch::Tensor loss_of(ResNet& network, const Batch& batch, const ImageShape& shape);
 
-// The network's running statistics become those of this batch.
-void measure_statistics(ResNet& network, const Batch& batch, const ImageShape& shape);
-
 // Over all examples but single ones that cannot be read, normalised by the running statistics;
 // zeros if there are none, no numbers if nothing of a batch can be read: the rest alone would say
 // something else. `problem`: with one that was left out, if any was.

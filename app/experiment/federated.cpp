@@ -7,6 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "app/experiment/data_fingerprint.hpp"
+#include "app/experiment/keyed_lines.hpp"
 #include "app/picture_file.hpp"
 #include "data/digits.hpp"
 #include "data/halve.hpp"
@@ -14,6 +16,11 @@
 #include "experiment/line_chart.hpp"
 
 namespace moshpit {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(FederatedPoint, samples, accuracy)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(FederatedOutcome, curve, accuracy, own, samples, died, left,
+                                   came_back, present, averaging_steps)
+
 namespace {
 
 // The same for each method; where the best one is at an end, the report says so.
@@ -54,9 +61,14 @@ struct Record : FederatedRuns {
 
 class Comparison {
  public:
-  Comparison(const FederatedExperiment& options, const Dataset& data, const Output& output,
-             const Interrupt& interrupt)
-      : options_(options), data_(data), output_(output), interrupt_(interrupt) {}
+  Comparison(const FederatedExperiment& options, const Dataset& data, KeyedLines& kept,
+             const Output& output, const Interrupt& interrupt)
+      : options_(options),
+        data_(data),
+        data_name_(fingerprint(data)),
+        kept_(kept),
+        output_(output),
+        interrupt_(interrupt) {}
 
   // Empty after an interrupt.
   std::vector<Record> run() {
@@ -77,9 +89,7 @@ class Comparison {
     plan.rate = rate;
     plan.seed = seed;
     plan.mode = who.mode;
-    const auto go_on = [this] { return !interrupt_.requested(); };
-    const FederatedOutcome outcome = who.has_server ? run_federated_averaging(plan, data_, go_on)
-                                                    : run_federated(plan, data_, go_on);
+    const FederatedOutcome outcome = find_or_run(who, plan);
     if (interrupt_.requested()) return outcome;
     output_.say(fmt::format("  {:<18} rate {:<5} seed {}: {:.2f} %", who.title, rate, seed,
                             100 * outcome.accuracy));
@@ -92,8 +102,24 @@ class Comparison {
     return outcome;
   }
 
+  FederatedOutcome find_or_run(const Contestant& who, const FederatedPlan& plan) {
+    const std::string key = fmt::format(
+        "{} data {} peers {} concentration {} outbound {} departures {} batches {} period {} "
+        "hidden {} rate {} seed {}",
+        who.word, data_name_, plan.peers, plan.concentration, plan.outbound_only, plan.departures,
+        plan.batches, plan.period, plan.hidden, plan.rate, plan.seed);
+    if (auto found = kept_.find_as<FederatedOutcome>(key)) return *std::move(found);
+    const auto go_on = [this] { return !interrupt_.requested(); };
+    const FederatedOutcome outcome = who.has_server ? run_federated_averaging(plan, data_, go_on)
+                                                    : run_federated(plan, data_, go_on);
+    if (go_on()) kept_.add(key, outcome);
+    return outcome;
+  }
+
   const FederatedExperiment& options_;
   const Dataset& data_;
+  std::string data_name_;
+  KeyedLines& kept_;
   const Output& output_;
   const Interrupt& interrupt_;
 };
@@ -198,7 +224,9 @@ int run_federated_experiment(FederatedExperiment options, const Output& output,
     options.plan.batches = full_batches;
     options.plan.hidden = full_hidden;
   }
-  const auto records = Comparison(options, *data, output, interrupt).run();
+  auto kept = KeyedLines::open(options.results);
+  if (!kept) return output.fail(kept.error());
+  const auto records = Comparison(options, *data, *kept, output, interrupt).run();
   if (records.empty()) return Interrupt::exit_code;
   output.say(table(options.plan, records));
   output.event(report(options, records));

@@ -18,6 +18,7 @@ struct FederatedExperiment {
   std::string data;  // folder of images; empty: digits drawn from a seed
   std::uint32_t seeds = 3;
   bool quick = false;
+  std::string results = "experiment-federated";
   std::string plot;  // SVG file; empty: nothing is drawn
   bool json = false;
 };

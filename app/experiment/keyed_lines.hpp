@@ -24,6 +24,15 @@ class KeyedLines {
                                  const std::filesystem::path& program = "/proc/self/exe");
 
   std::optional<nlohmann::json> find(const std::string& key) const;
+  // Nothing also if the line is no Value: then that part is done again.
+  template <class Value>
+  std::optional<Value> find_as(const std::string& key) const {
+    try {
+      return find(key).value_or(nlohmann::json()).get<Value>();
+    } catch (const nlohmann::json::exception&) {
+      return std::nullopt;
+    }
+  }
   // On the disk when this returns, as far as the system says so.
   void add(const std::string& key, const nlohmann::json& value);
 

@@ -1,28 +1,29 @@
 #include "app/experiment/resnet.hpp"
 
-#include <algorithm>
-#include <atomic>
 #include <fmt/format.h>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <thread>
 #include <utility>
 
+#include "app/experiment/data_fingerprint.hpp"
 #include "app/experiment/resnet_report.hpp"
 #include "app/experiment/resnet_scale.hpp"
 #include "app/experiment/run_store.hpp"
-#include "app/learners.hpp"
 #include "app/picture_file.hpp"
 #include "app/simulate/progress_bar.hpp"
-#include "base/hash.hpp"
+#include "app/simulate/side_by_side.hpp"
+#include "app/simulate/threads.hpp"
 #include "data/digits.hpp"
 #include "data/halve.hpp"
 #include "data/read.hpp"
+#include "experiment/training/known_accuracies.hpp"
 #include "experiment/training/study.hpp"
-#include "moshpit/ids.hpp"
+#include "model/tiny_resnet.hpp"
 
 namespace moshpit {
 namespace {
+
+constexpr std::size_t hidden_units = 32;
 
 Result<Dataset> load(const ResNetExperiment& options) {
   auto dataset = options.data.empty() ? Result<Dataset>(draw_digits()) : read_dataset(options.data);
@@ -30,47 +31,34 @@ Result<Dataset> load(const ResNetExperiment& options) {
   return dataset;
 }
 
-std::string fingerprint(const Dataset& dataset) {
-  Hasher hasher;
-  for (const Examples* examples : {&dataset.train, &dataset.test}) {
-    hasher.add(std::as_bytes(std::span(examples->images)));
-    hasher.add(std::as_bytes(std::span(examples->labels)));
+std::unique_ptr<Model> make_model(const std::string& name, const Dataset& dataset) {
+  if (name == "resnet") {
+    return std::make_unique<ModelOf<TinyResNet>>(dataset.shape(), dataset.classes);
   }
-  hasher.add(as_bytes(devices_text()));
-  return RunId{hasher.digest()}.brief();
-}
-
-std::unique_ptr<Model> make_model(const ResNetScale& scale, const Dataset& dataset) {
-  if (scale.residual) return make_torch_model(scale.width, dataset);
-  return std::make_unique<ModelOf<Mlp>>(MlpShape{dataset.pixels(), scale.width, dataset.classes});
+  return std::make_unique<ModelOf<Mlp>>(MlpShape{dataset.pixels(), hidden_units, dataset.classes});
 }
 
 class Runs {
  public:
-  Runs(const ResNetScale& scale, const Dataset& dataset, RunStore& store,
+  Runs(std::string model, const ResNetScale& scale, const Dataset& dataset, RunStore& store,
        const Interrupt& interrupt)
-      : scale_(scale), dataset_(dataset), store_(store), interrupt_(interrupt) {
-    settings_ = fmt::format("{} batch {} passes {} evaluations {} data {} of {}", scale.model(),
-                            scale.batch, scale.passes, scale.evaluations, fingerprint(dataset),
-                            dataset.pixels());
+      : model_(std::move(model)),
+        scale_(scale),
+        dataset_(dataset),
+        store_(store),
+        interrupt_(interrupt) {
+    settings_ = fmt::format("{} batch {} passes {} evaluations {} data {}", model_, scale.batch,
+                            scale.passes, scale.evaluations, fingerprint(dataset));
   }
 
-  // Two at a time: each is one thread's work and independent of the others.
   std::optional<std::vector<TrainingResult>> all(const std::vector<RunChoice>& choices) {
-    std::vector<TrainingResult> results(choices.size());
-    std::atomic<std::size_t> next{0};
     ProgressBar bar("runs", choices.size());
-    const auto run_some = [&] {
-      for (std::size_t i = next++; i < choices.size() && !interrupt_.requested(); i = next++) {
-        results[i] = one(choices[i]);
-        bar.advance();
-      }
+    const auto run = [&](std::size_t i) {
+      TrainingResult result = one(choices[i]);
+      bar.advance();
+      return result;
     };
-    std::thread second(run_some);
-    run_some();
-    second.join();
-    if (interrupt_.requested()) return std::nullopt;
-    return results;
+    return side_by_side<TrainingResult>(choices.size(), cores(), interrupt_, run);
   }
 
  private:
@@ -80,7 +68,7 @@ class Runs {
                     describe(choice.method).word, choice.cluster, choice.speed, choice.rate,
                     choice.period, choice.slow_momentum, choice.seed);
     if (const auto done = store_.find(key)) return *done;
-    const auto model = make_model(scale_, dataset_);
+    const auto model = model_for(choice);
     TrainingPlan plan;
     plan.rate = choice.rate;
     plan.period = choice.period;
@@ -96,6 +84,16 @@ class Runs {
     return result;
   }
 
+  std::unique_ptr<Model> model_for(RunChoice choice) {
+    const bool is_first = choice.method == Method::all_reduce && choice.speed == 1;
+    if (is_first || describe(choice.method).averages_parameters)
+      return make_model(model_, dataset_);
+    choice.method = Method::all_reduce;
+    choice.speed = 1;
+    return std::make_unique<KnownAccuracies>(one(choice).curve);
+  }
+
+  std::string model_;
   const ResNetScale& scale_;
   const Dataset& dataset_;
   RunStore& store_;
@@ -105,10 +103,9 @@ class Runs {
 
 std::string title_of(const ResNetExperiment& options, const Cluster& cluster,
                      const ResNetScale& scale) {
-  const std::string model =
-      scale.residual
-          ? fmt::format("a residual network of three blocks from {} channels on", scale.width)
-          : fmt::format("a network of {} hidden units", scale.width);
+  const std::string model = options.model == "resnet"
+                                ? "a residual network of two blocks"
+                                : fmt::format("a network of {} hidden units", hidden_units);
   return fmt::format("{} cluster, {} devices; {}, batches of {}, {} passes", options.cluster,
                      cluster.devices.size(), model, scale.batch,
                      scale.passes_on(cluster.devices.size()));
@@ -119,7 +116,6 @@ std::string title_of(const ResNetExperiment& options, const Cluster& cluster,
 int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
                           const Interrupt& interrupt) {
   const ResNetScale scale = scale_of(options);
-  if (scale.residual && !has_torch()) return output.fail(become_torch_program());
   const auto cluster = read_cluster(devices_text(), options.cluster);
   if (!cluster) return output.fail(cluster.error());
   const auto dataset = load(options);
@@ -136,7 +132,7 @@ int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
   if (const auto good = check_picture_file(options.plot); !good) return output.fail(good.error());
   const std::string title = title_of(options, *cluster, scale);
   output.say(title + "\n");
-  Runs runs(scale, *dataset, *store, interrupt);
+  Runs runs(options.model, scale, *dataset, *store, interrupt);
   const StudyPlan plan{.cluster = options.cluster,
                        .cluster_to_choose = scale.cluster_to_choose,
                        .methods = scale.methods,
@@ -159,7 +155,7 @@ int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
   nlohmann::json report = report_json(*outcome);
   report["cluster"] = options.cluster;
   report["quick"] = options.quick;
-  report["model"] = scale.model();
+  report["model"] = options.model;
   output.event(report);
   if (!options.plot.empty()) {
     const auto drawn = write_picture(options.plot, report_picture(*outcome, title));

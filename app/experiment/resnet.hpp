@@ -13,7 +13,7 @@ namespace moshpit {
 
 struct ResNetExperiment {
   std::string cluster = "heterogeneous";
-  std::string model = "mlp";         // or resnet
+  std::string model = "resnet";      // or mlp
   std::vector<std::string> methods;  // by their words; none: those of the scale
   double passes = 0;                 // over the training set, on 16 devices; 0: those of the scale
   std::string data;                  // folder of IDX files; empty: digits drawn from a seed
@@ -21,7 +21,6 @@ struct ResNetExperiment {
   std::string plot;
   std::uint64_t seeds = 3;
   bool quick = false;
-  bool other_speeds = false;  // with devices a quarter slower and faster, also where it takes long
   bool json = false;
 };
 

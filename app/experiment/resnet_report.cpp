@@ -1,6 +1,7 @@
 #include "app/experiment/resnet_report.hpp"
 
 #include <algorithm>
+#include <array>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -49,27 +50,26 @@ std::string table(const StudyOutcome& outcome) {
 }
 
 // Time is samples over samples a second.
-std::string why(const MethodOutcome& moshpit, const MethodOutcome& other) {
+std::string why(const MethodOutcome& moshpit, const MethodOutcome& other, double most_a_second) {
   const double faster = moshpit.samples_per_second / other.samples_per_second;
   const double predicted =
       moshpit.predicted_samples_per_second / other.predicted_samples_per_second;
   const double more = moshpit.targets[0].samples / other.targets[0].samples;
   return fmt::format(
-      "  It trains {:.2f} times as many samples a second ({:.2f} by the cost model) and needs "
-      "{:.2f} times as many of them.\n",
-      faster, predicted, more);
+      "  It trains {:.2f} times as many samples a second ({:.2f} by the cost model, {:.2f} if no "
+      "device ever waited) and needs {:.2f} times as many of them.\n",
+      faster, predicted, most_a_second / other.samples_per_second, more);
 }
 
-std::string comparison(const SpeedOutcome& at_speed, const MethodOutcome* other,
-                       std::optional<double> speedup) {
-  const MethodOutcome* moshpit = at_speed.best_moshpit(0);
-  if (!moshpit) return "Moshpit SGD does not reach the target with every seed.\n";
-  if (!other) return "No gossip method reaches the target with every seed.\n";
-  const auto title = describe(other->method).title;
+// Requires: Moshpit SGD reaches the target.
+std::string comparison(const SpeedOutcome& at_speed, const MethodOutcome& other) {
+  const MethodOutcome& moshpit = *at_speed.best_moshpit(0);
+  const auto title = describe(other.method).title;
+  const auto speedup = at_speed.over(&other, 0);
   if (!speedup) return fmt::format("{} does not reach the target with every seed.\n", title);
   return fmt::format("{} reaches the target {:.2f} times as soon as {}.\n",
-                     describe(moshpit->method).title, *speedup, title) +
-         why(*moshpit, *other);
+                     describe(moshpit.method).title, *speedup, title) +
+         why(moshpit, other, at_speed.most_samples_per_second);
 }
 
 template <class IsOfKind>
@@ -79,21 +79,27 @@ bool has(const SpeedOutcome& at_speed, IsOfKind is_of_kind) {
   });
 }
 
-// Of those that are compared.
-std::string comparisons(const SpeedOutcome& at_speed) {
+// With the best of each kind, and with those that the paper compares with: SGP, and an AR-SGD that
+// does not overlap.
+std::string comparisons(const StudyOutcome& outcome) {
+  const SpeedOutcome& at_speed = outcome.speeds.front();
   if (!has(at_speed, [](const MethodDescription& one) { return one.is_moshpit; })) return "";
+  const MethodOutcome* moshpit = at_speed.best_moshpit(0);
+  if (!moshpit) return "Moshpit SGD does not reach the target with every seed.\n";
   std::string text;
-  if (has(at_speed, [](const MethodDescription& one) { return one.is_gossip; })) {
-    text += comparison(at_speed, at_speed.best_gossip(0), at_speed.over_best_gossip(0));
+  const bool has_gossip = has(at_speed, [](const MethodDescription& one) { return one.is_gossip; });
+  if (has_gossip && !at_speed.best_gossip(0)) {
+    text += "No gossip method reaches the target with every seed.\n";
   }
-  if (const MethodOutcome* all_reduce = at_speed.best_all_reduce(0)) {
-    text += comparison(at_speed, all_reduce, at_speed.over_all_reduce(0));
+  const std::array others{at_speed.best_gossip(0), at_speed.best_push_sum(0),
+                          at_speed.find(Method::all_reduce), at_speed.best_all_reduce(0),
+                          at_speed.best_baseline(0)};
+  for (auto other = others.begin(); other != others.end(); ++other) {
+    const bool is_new = std::find(others.begin(), other, *other) == other;
+    if (*other && is_new) text += comparison(at_speed, **other);
   }
-  const MethodOutcome* soonest = at_speed.best_baseline(0);
-  if (soonest && soonest != at_speed.best_gossip(0) && soonest != at_speed.best_all_reduce(0)) {
-    text += comparison(at_speed, soonest, at_speed.over_best_baseline(0));
-  }
-  return text;
+  return text + fmt::format("It ends {:+.2f} points from the AR-SGD that sets the target.\n",
+                            100 * (moshpit->final_accuracy - outcome.all_reduce_accuracy));
 }
 
 std::string ratio(std::optional<double> value) {
@@ -182,7 +188,10 @@ json speed_json(const SpeedOutcome& at_speed, const StudyOutcome& outcome) {
           {"best_moshpit", moshpit ? json(describe(moshpit->method).word) : json(nullptr)},
           {"best_gossip", gossip ? json(describe(gossip->method).word) : json(nullptr)},
           {"speedup_over_best_gossip", optional_json(at_speed.over_best_gossip(0))},
-          {"speedup_over_all_reduce", optional_json(at_speed.over_all_reduce(0))}};
+          {"speedup_over_all_reduce", optional_json(at_speed.over_all_reduce(0))},
+          {"speedup_over_push_sum", optional_json(at_speed.over(at_speed.best_push_sum(0), 0))},
+          {"speedup_over_blocking_all_reduce",
+           optional_json(at_speed.over(at_speed.find(Method::all_reduce), 0))}};
 }
 
 }  // namespace
@@ -194,7 +203,7 @@ std::string report_text(const StudyOutcome& outcome) {
       "{:.2f} %; beside it {:.2f} % and {:.2f} %.\n\n",
       100 * outcome.all_reduce_accuracy, 100 * outcome.targets[0], 100 * outcome.targets[1],
       100 * outcome.targets[2]);
-  text += table(outcome) + "\n" + comparisons(usual) + other_targets(outcome);
+  text += table(outcome) + "\n" + comparisons(outcome) + other_targets(outcome);
   for (const MethodOutcome& method : usual.methods) text += averaging_text(method);
   return text + speeds_text(outcome);
 }

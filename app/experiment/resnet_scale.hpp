@@ -1,4 +1,4 @@
-// What is the same for all methods of `moshpit experiment resnet`: the model, how long it is
+// What is the same for all methods of `moshpit experiment resnet`: how long the model is
 // trained, and what is tried.
 #pragma once
 
@@ -13,9 +13,7 @@
 namespace moshpit {
 
 struct ResNetScale {
-  bool residual = false;  // a network of LibTorch; else one with a hidden layer
-  std::size_t width = 0;  // channels of its first stage; or hidden units
-  std::size_t batch = 0;
+  std::size_t batch = 32;
   // Over the training set, on 16 devices; on more of them more, so that every device makes as many
   // local steps: with batches that many times as large it is steps that an accuracy needs.
   double passes = 0;
@@ -24,14 +22,12 @@ struct ResNetScale {
   std::vector<float> rates;
   std::vector<std::uint32_t> periods;
   std::vector<float> slow_momenta{0, 0.5f};
-  std::vector<double> speeds;
+  std::vector<double> speeds{1, 0.75, 1.25};
   std::string cluster_to_choose;
   std::uint64_t seeds_to_choose = 1;
-  std::uint64_t seeds_of_target = 1;
+  std::uint64_t seeds_of_target = 8;  // two rates are nearly equal
   std::uint64_t seeds_at_other_speeds = 1;
 
-  // "mlp 32", "resnet 8": its kind and width.
-  std::string model() const;
   double passes_on(std::size_t devices) const { return passes * static_cast<double>(devices) / 16; }
 };
 

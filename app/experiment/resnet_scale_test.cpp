@@ -1,5 +1,6 @@
 #include "app/experiment/resnet_scale.hpp"
 
+#include <algorithm>
 #include <gtest/gtest.h>
 
 namespace moshpit {
@@ -14,27 +15,19 @@ TEST(ResNetScale, ComparesTheMethodsThatAreNamed) {
 }
 
 // What a comparison is about is in it, and what sets it in proportion.
-TEST(ResNetScale, TheResidualNetworkComparesMoshpitWithAllReduceAndGossip) {
+TEST(ResNetScale, EveryScaleComparesMoshpitWithAllReduceAndGossipAtOtherSpeedsToo) {
   ResNetExperiment options;
-  options.model = "resnet";
   for (const bool quick : {true, false}) {
-    options.quick = quick;
-    const ResNetScale scale = scale_of(options);
-    EXPECT_EQ(scale.methods.front(), Method::all_reduce);
-    EXPECT_EQ(scale.methods.back(), Method::moshpit_overlapped);
-    EXPECT_EQ(scale.speeds.front(), 1);
-    EXPECT_EQ(scale.model(), "resnet 8");
-  }
-}
-
-// As experiment/devices.toml promises of every result.
-TEST(ResNetScale, OtherSpeedsCanBeHadWhereverQuickLeavesThemOut) {
-  ResNetExperiment options;
-  options.quick = true;
-  options.other_speeds = true;
-  for (const char* model : {"mlp", "resnet"}) {
-    options.model = model;
-    EXPECT_EQ(scale_of(options).speeds, (std::vector{1.0, 0.75, 1.25})) << model;
+    for (const char* cluster : {"homogeneous", "heterogeneous"}) {
+      options.quick = quick;
+      options.cluster = cluster;
+      const ResNetScale scale = scale_of(options);
+      EXPECT_EQ(scale.methods.front(), Method::all_reduce);
+      EXPECT_TRUE(describe(scale.methods.back()).is_moshpit);
+      const auto is_gossip = [](Method method) { return describe(method).is_gossip; };
+      EXPECT_EQ(std::ranges::count_if(scale.methods, is_gossip), 6);
+      EXPECT_EQ(scale.speeds, (std::vector{1.0, 0.75, 1.25}));
+    }
   }
 }
 

@@ -8,9 +8,8 @@ namespace {
 // A part of the vector on its way round.
 struct Part {
   std::vector<Time> ready;  // when each device can send its next piece
+  Time all_ready = std::ranges::max(ready);
   std::size_t phase = 0;
-
-  Time all_ready() const { return *std::ranges::max_element(ready); }
 };
 
 class Ring {
@@ -25,7 +24,7 @@ class Ring {
   Time run() {
     while (Part* part = next()) advance(*part);
     Time end{};
-    for (const Part& part : parts_) end = std::max(end, part.all_ready());
+    for (const Part& part : parts_) end = std::max(end, part.all_ready);
     return end;
   }
 
@@ -35,7 +34,7 @@ class Ring {
     Part* first = nullptr;
     for (Part& part : parts_) {
       if (part.phase == 2 * (devices_ - 1)) continue;
-      if (!first || part.all_ready() < first->all_ready()) first = &part;
+      if (!first || part.all_ready < first->all_ready) first = &part;
     }
     return first;
   }
@@ -48,6 +47,7 @@ class Ring {
     }
     free_ = after;
     part.ready = std::move(after);
+    part.all_ready = std::ranges::max(part.ready);
     ++part.phase;
   }
 

@@ -183,7 +183,7 @@ class Study {
     if (!results) return false;
     auto next = results->begin();
     for (const double speed : plan_.speeds) {
-      SpeedOutcome at_speed{speed, {}};
+      SpeedOutcome at_speed{speed, {}, cluster_of_(plan_.cluster, speed).samples_per_second()};
       for (const RunChoice& chosen : chosen_) {
         const auto count = static_cast<std::ptrdiff_t>(seeds(speed));
         at_speed.methods.push_back(summarise(at(chosen, speed), Results(next, next + count)));
@@ -275,16 +275,15 @@ const MethodOutcome* earliest(const SpeedOutcome& at_speed, std::size_t target,
   return best;
 }
 
-std::optional<double> ratio(const MethodOutcome* other, const MethodOutcome* moshpit,
-                            std::size_t target) {
-  if (!other || !moshpit || !other->reaches(target)) return std::nullopt;
-  return other->targets[target].seconds / moshpit->targets[target].seconds;
-}
-
 }  // namespace
 
 const MethodOutcome* SpeedOutcome::best_gossip(std::size_t target) const {
   return earliest(*this, target, [](const MethodDescription& one) { return one.is_gossip; });
+}
+
+const MethodOutcome* SpeedOutcome::best_push_sum(std::size_t target) const {
+  return earliest(*this, target,
+                  [](const MethodDescription& one) { return one.word.starts_with("sgp"); });
 }
 
 const MethodOutcome* SpeedOutcome::best_moshpit(std::size_t target) const {
@@ -299,16 +298,18 @@ const MethodOutcome* SpeedOutcome::best_baseline(std::size_t target) const {
   return earliest(*this, target, [](const MethodDescription& one) { return !one.is_moshpit; });
 }
 
-std::optional<double> SpeedOutcome::over_best_baseline(std::size_t target) const {
-  return ratio(best_baseline(target), best_moshpit(target), target);
+std::optional<double> SpeedOutcome::over(const MethodOutcome* other, std::size_t target) const {
+  const MethodOutcome* moshpit = best_moshpit(target);
+  if (!other || !moshpit || !other->reaches(target)) return std::nullopt;
+  return other->targets[target].seconds / moshpit->targets[target].seconds;
 }
 
 std::optional<double> SpeedOutcome::over_best_gossip(std::size_t target) const {
-  return ratio(best_gossip(target), best_moshpit(target), target);
+  return over(best_gossip(target), target);
 }
 
 std::optional<double> SpeedOutcome::over_all_reduce(std::size_t target) const {
-  return ratio(best_all_reduce(target), best_moshpit(target), target);
+  return over(best_all_reduce(target), target);
 }
 
 std::optional<StudyOutcome> run_study(

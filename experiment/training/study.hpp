@@ -86,20 +86,22 @@ struct MethodOutcome {
 struct SpeedOutcome {
   double speed = 1;
   std::vector<MethodOutcome> methods;
+  double most_samples_per_second = 0;  // if no device ever waits
 
   const MethodOutcome* find(Method method) const;  // nothing if it is not compared
   // Of those that reach the target with every seed.
   const MethodOutcome* best_gossip(std::size_t target) const;
-  // The faster of the two kinds of Moshpit SGD; nothing if neither reaches it with every seed.
+  const MethodOutcome* best_push_sum(std::size_t target) const;
+  // The fastest kind of Moshpit SGD; nothing if none reaches it with every seed.
   const MethodOutcome* best_moshpit(std::size_t target) const;
-  // The faster of the two kinds of AR-SGD.
+  // The fastest kind of AR-SGD.
   const MethodOutcome* best_all_reduce(std::size_t target) const;
   // Of all methods but Moshpit SGD, local SGD among them.
   const MethodOutcome* best_baseline(std::size_t target) const;
   // So many times as long as Moshpit SGD; nothing if one of the two does not reach it.
+  std::optional<double> over(const MethodOutcome* other, std::size_t target) const;
   std::optional<double> over_best_gossip(std::size_t target) const;
   std::optional<double> over_all_reduce(std::size_t target) const;
-  std::optional<double> over_best_baseline(std::size_t target) const;
 };
 
 struct StudyOutcome {

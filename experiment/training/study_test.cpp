@@ -169,6 +169,8 @@ TEST(Study, ComparesWithTheBestGossipThatReachesTheTarget) {
   EXPECT_EQ(at_speed.best_gossip(0)->method, Method::push_sum_overlapped);
   EXPECT_NEAR(*at_speed.over_best_gossip(0), 2, 1e-9);
   EXPECT_NEAR(*at_speed.over_all_reduce(0), 3, 1e-9);
+  EXPECT_EQ(at_speed.best_push_sum(0)->method, Method::push_sum_overlapped);
+  EXPECT_FALSE(at_speed.over(at_speed.find(Method::pair_gossip), 0));
   EXPECT_EQ(at_speed.find(Method::push_sum)->targets[0].reached, 2u);
 }
 

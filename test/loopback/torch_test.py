@@ -199,12 +199,12 @@ class Torch(ProgramTest):
     def test_experiment(self):
         with tempfile.TemporaryDirectory() as folder:
             write_images(folder)
-            words = ("experiment", "resnet", "--model", "resnet", "--cluster", "homogeneous",
+            words = ("experiment", "resnet", "--cluster", "homogeneous",
                      "--quick", "--passes", "8", "--seeds", "1", "--results", folder,
                      "--methods", "moshpit-sgd", "--data", folder, "--json")
             report = events(run(*words).stdout)[-1]
             kept = os.path.getsize(os.path.join(folder, "runs.jsonl"))
-            self.assertEqual(report["model"], "resnet 8")
+            self.assertEqual(report["model"], "resnet")
             self.assertEqual([method["name"] for method in report["methods"]], ["moshpit-sgd"])
             self.assertGreater(report["all_reduce_accuracy"], 0.9)
             self.assertGreater(report["methods"][0]["final_accuracy"], 0.9)
