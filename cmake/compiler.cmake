@@ -1,4 +1,4 @@
-# Flags that every target shares. Contracted multiply-adds would make traces differ between compilers.
+# Flags that every target shares. Contracted multiply-adds would make traces differ between compilers (model/ has its own kernels).
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -ffp-contract=off)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 warns about uninitialised members inside optional<> of its own making, and about bounds that its own

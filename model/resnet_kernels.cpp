@@ -49,6 +49,7 @@ void convolve(Joints joints, const float* taps, const Pixel* from, Pixel* to) {
     const Joint& joint = joints.first[i];
     const float* tap = taps + joint.tap * tap_size;
     Sums sums(to[joint.to].values[0]);
+#pragma GCC unroll 16
     for (std::size_t c = 0; c < channels; ++c) {
       sums.add(tap + c * channels, &from[joint.from].values[0][c], channels);
     }

@@ -217,7 +217,7 @@ std::span<float> TinyResNet::scores_of(std::size_t example) {
 
 double TinyResNet::loss_and_gradient(std::span<const float> parameters, const Batch& batch,
                                      std::span<float> gradient) {
-  MOSHPIT_ASSERT(batch.size() > 0 && gradient.size() == size_);
+  MOSHPIT_ASSERT(batch.size() > 0 && parameters.size() == size_ && gradient.size() == size_);
   std::ranges::fill(gradient, 0.0f);
   transpose_taps(parameters);
   const float share = 1.0f / static_cast<float>(batch.size());
@@ -240,6 +240,7 @@ double TinyResNet::loss_and_gradient(std::span<const float> parameters, const Ba
 }
 
 Evaluation TinyResNet::evaluate(std::span<const float> parameters, const Examples& examples) {
+  MOSHPIT_ASSERT(examples.files.empty());
   std::vector<std::uint32_t> all(examples.size());
   std::iota(all.begin(), all.end(), std::uint32_t{0});
   Batch batch;

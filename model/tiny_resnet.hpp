@@ -36,7 +36,7 @@ class TinyResNet {
   double loss_and_gradient(std::span<const float> parameters, const Batch& batch,
                            std::span<float> gradient);
 
-  // Over all examples; zeros if there are none. Requires: as above.
+  // Over all examples; zeros if there are none. Requires: as above; they are held, not files.
   Evaluation evaluate(std::span<const float> parameters, const Examples& examples);
 
  private:

@@ -1,5 +1,6 @@
 #include "model/tiny_resnet.hpp"
 
+#include <algorithm>
 #include <cmath>
 #include <gtest/gtest.h>
 
@@ -7,6 +8,7 @@
 #include "data/digits.hpp"
 #include "data/shard.hpp"
 #include "model/sgd.hpp"
+#include "model/softmax.hpp"
 
 namespace moshpit {
 namespace {
@@ -63,6 +65,112 @@ TEST(TinyResNet, GradientIsTheSlopeOfTheLoss) {
     slopes += std::abs(gradient[i]);
   }
   EXPECT_LT(errors, 0.01 * slopes);
+}
+
+// The network written down once more, value by value. Parameters are taken in their order.
+class PlainNetwork {
+ public:
+  explicit PlainNetwork(std::span<const float> parameters) : parameters_(parameters) {}
+
+  double loss(std::span<const float> image, Label label) {
+    Map map = activated(stem(image), nullptr, 1);
+    for (const int stride : {2, 1}) {  // from 7 x 5 to 4 x 3, which stays
+      const Map inner = activated(convolved(map, stride), nullptr, 1);
+      map = activated(convolved(inner, 1), &map, stride);
+    }
+    std::vector<float> scores(32);
+    const std::size_t pixels = map.values.size() / 16;
+    for (std::size_t tap = 0; tap < 2 * pixels; ++tap) {
+      for (std::size_t i = 0; i < 256; ++i) {
+        const float value = map.values[tap % pixels * 16 + i / 16];
+        scores[tap / pixels * 16 + i % 16] +=
+            next() * value / std::sqrt(static_cast<float>(pixels));
+      }
+    }
+    return softmax_loss(std::span(scores).first(many_classes), label);
+  }
+
+ private:
+  struct Map {
+    int height, width;
+    std::vector<float> values = std::vector<float>(height * width * 16);
+
+    float at(int y, int x, int channel) const {
+      const bool inside = y >= 0 && y < height && x >= 0 && x < width;
+      return inside ? values[(y * width + x) * 16 + channel] : 0;
+    }
+    void add(int channel, float weight, auto value_at) {
+      for (int p = 0; p < height * width; ++p) {
+        values[p * 16 + channel] += weight * value_at(p / width, p % width);
+      }
+    }
+  };
+
+  float next() { return parameters_[used_++]; }
+
+  Map stem(std::span<const float> image) {
+    Map out{7, 5};
+    for (int i = 0; i < 3 * 256; ++i) {
+      out.add(i % 16, next(), [&](int y, int x) {
+        const int row = 2 * y - 1 + i / 64 % 4, column = 2 * x - 1 + i / 16 % 4;
+        const bool inside = row >= 0 && row < 13 && column >= 0 && column < 10;
+        return inside ? image[i / 256 * 130 + row * 10 + column] : 0;
+      });
+    }
+    return out;
+  }
+
+  Map convolved(const Map& in, int stride) {
+    Map out{4, 3};
+    for (int i = 0; i < 9 * 256; ++i) {
+      out.add(i % 16, next(), [&](int y, int x) {
+        return in.at(stride * y - 1 + i / 768, stride * x - 1 + i / 256 % 3, i / 16 % 16);
+      });
+    }
+    return out;
+  }
+
+  Map activated(const Map& in, const Map* shortcut, int stride) {
+    double mean = 0, variance = 1e-5;
+    const auto count = static_cast<double>(in.values.size());
+    for (const float value : in.values) mean += value / count;
+    for (const float value : in.values) variance += (value - mean) * (value - mean) / count;
+    Map out{in.height, in.width};
+    for (int c = 0; c < 16; ++c) {
+      out.add(c, next(), [&](int y, int x) {
+        return static_cast<float>((in.at(y, x, c) - mean) / std::sqrt(variance));
+      });
+    }
+    for (int c = 0; c < 16; ++c) {
+      out.add(c, next(), [](int, int) { return 1.0f; });
+      if (!shortcut) continue;
+      out.add(c, 1, [&](int y, int x) { return shortcut->at(stride * y, stride * x, c); });
+    }
+    for (float& value : out.values) value = std::max(value, 0.0f);
+    return out;
+  }
+
+  std::span<const float> parameters_;
+  std::size_t used_ = 0;
+};
+
+TEST(TinyResNet, IsWhatItsDescriptionSays) {
+  TinyResNet network(odd_shape, many_classes);
+  const std::vector<float> parameters = somewhere(network);
+  Examples five{odd_shape, {}, {3, 18, 0, 7, 16}};
+  for (std::size_t i = 0; i < 5 * odd_shape.pixels(); ++i) {
+    five.images.push_back(static_cast<std::uint8_t>(i * i % 251));
+  }
+  Batch batch;
+  gather(five, std::vector<std::uint32_t>{0, 1, 2, 3, 4}, batch);
+  double loss = 0;
+  for (std::size_t e = 0; e < 5; ++e) {
+    const auto image = std::span(batch.images).subspan(e * odd_shape.pixels());
+    loss += PlainNetwork(parameters).loss(image, batch.labels[e]) / 5;
+  }
+  std::vector<float> gradient(network.size());
+  EXPECT_NEAR(network.loss_and_gradient(parameters, batch, gradient), loss, 1e-4);
+  EXPECT_NEAR(network.evaluate(parameters, five).loss, loss, 1e-4);
 }
 
 // Who averages between the parts of a batch computes what the others do.

@@ -326,10 +326,15 @@ TEST(ModuleVectors, ALatecomerGoesOnWithStatisticsThatHaveNoMomentum) {
   auto of_early = ModuleVectors::of(*early, nullptr).value();
   auto of_late = ModuleVectors::of(*late, nullptr).value();
   for (int batch = 0; batch < 5; ++batch) early->forward(inputs());
+  of_early.fetch(of_early.buffers());
   std::ranges::copy(of_early.state(), of_late.state().begin());
+  of_late.store(of_late.state());
   for (auto* network : {&early, &late}) (*network)->forward(inputs() + 1);
   EXPECT_EQ(copied(of_late.buffers()), copied(of_early.buffers()));
-  EXPECT_EQ(of_late.buffers().back(), 6);
+  of_late.store(of_late.buffers());  // they say 5
+  const torch::Tensor count = late->named_buffers()["0.num_batches_tracked"];
+  EXPECT_EQ(count.item<std::int64_t>(), 6);
+  EXPECT_EQ(count.scalar_type(), torch::kInt64) << "as in the files that it loads";
 }
 
 TEST(ModuleVectors, TheLearningRateIsSetInEveryGroup) {

@@ -10,9 +10,10 @@
 
 namespace moshpit {
 
+// Requires: its images are held.
 inline std::string fingerprint(const Dataset& dataset) {
   Hasher hasher;
-  hasher.add(dataset.shape().height).add(dataset.shape().width);
+  hasher.add(dataset.shape().height).add(dataset.shape().width).add(dataset.classes);
   for (const Examples* examples : {&dataset.train, &dataset.test}) {
     hasher.add(std::as_bytes(std::span(examples->images)));
     hasher.add(std::as_bytes(std::span(examples->labels)));

@@ -38,6 +38,12 @@ std::unique_ptr<Model> make_model(const std::string& name, const Dataset& datase
   return std::make_unique<ModelOf<Mlp>>(MlpShape{dataset.pixels(), hidden_units, dataset.classes});
 }
 
+// It makes the steps of AR-SGD on devices of the usual speed (KnownAccuracies).
+bool is_only_timed(const RunChoice& choice) {
+  const bool is_that_one = choice.method == Method::all_reduce && choice.speed == 1;
+  return !is_that_one && !describe(choice.method).averages_parameters;
+}
+
 class Runs {
  public:
   Runs(std::string model, const ResNetScale& scale, const Dataset& dataset, RunStore& store,
@@ -51,14 +57,22 @@ class Runs {
                             scale.passes, scale.evaluations, fingerprint(dataset));
   }
 
+  // First those that train: the others need what they found.
   std::optional<std::vector<TrainingResult>> all(const std::vector<RunChoice>& choices) {
     ProgressBar bar("runs", choices.size());
-    const auto run = [&](std::size_t i) {
-      TrainingResult result = one(choices[i]);
-      bar.advance();
-      return result;
-    };
-    return side_by_side<TrainingResult>(choices.size(), cores(), interrupt_, run);
+    std::optional<std::vector<TrainingResult>> results;
+    for (const bool timed_ones : {false, true}) {
+      const auto run = [&](std::size_t i) {
+        if (is_only_timed(choices[i]) != timed_ones) {
+          return results ? (*results)[i] : TrainingResult{};
+        }
+        TrainingResult result = one(choices[i]);
+        bar.advance();
+        return result;
+      };
+      results = side_by_side<TrainingResult>(choices.size(), cores(), interrupt_, run);
+    }
+    return results;
   }
 
  private:
@@ -85,9 +99,7 @@ class Runs {
   }
 
   std::unique_ptr<Model> model_for(RunChoice choice) {
-    const bool is_first = choice.method == Method::all_reduce && choice.speed == 1;
-    if (is_first || describe(choice.method).averages_parameters)
-      return make_model(model_, dataset_);
+    if (!is_only_timed(choice)) return make_model(model_, dataset_);
     choice.method = Method::all_reduce;
     choice.speed = 1;
     return std::make_unique<KnownAccuracies>(one(choice).curve);
@@ -111,6 +123,17 @@ std::string title_of(const ResNetExperiment& options, const Cluster& cluster,
                      scale.passes_on(cluster.devices.size()));
 }
 
+std::string choices_text(const ResNetExperiment& options, const ResNetScale& scale) {
+  const Cluster chooses = read_cluster(devices_text(), scale.cluster_to_choose).value();
+  return fmt::format(
+      "Each method takes the best of the rates {}, periods {} and slow momenta {}; on {} devices "
+      "if "
+      "it averages parameters.\nSeeds: {} to choose, {} to measure, {} at other speeds.",
+      fmt::join(scale.rates, "/"), fmt::join(scale.periods, "/"),
+      fmt::join(scale.slow_momenta, "/"), chooses.devices.size(), scale.seeds_to_choose,
+      options.seeds, scale.seeds_at_other_speeds);
+}
+
 }  // namespace
 
 int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
@@ -131,7 +154,7 @@ int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
   if (!store) return output.fail(store.error());
   if (const auto good = check_picture_file(options.plot); !good) return output.fail(good.error());
   const std::string title = title_of(options, *cluster, scale);
-  output.say(title + "\n");
+  output.say(title + "\n" + choices_text(options, scale) + "\n");
   Runs runs(options.model, scale, *dataset, *store, interrupt);
   const StudyPlan plan{.cluster = options.cluster,
                        .cluster_to_choose = scale.cluster_to_choose,

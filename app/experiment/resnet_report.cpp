@@ -90,6 +90,8 @@ std::string comparisons(const StudyOutcome& outcome) {
   const bool has_gossip = has(at_speed, [](const MethodDescription& one) { return one.is_gossip; });
   if (has_gossip && !at_speed.best_gossip(0)) {
     text += "No gossip method reaches the target with every seed.\n";
+  } else if (has(at_speed, is_push_sum) && !at_speed.best_push_sum(0)) {
+    text += "No SGP reaches the target with every seed.\n";
   }
   const std::array others{at_speed.best_gossip(0), at_speed.best_push_sum(0),
                           at_speed.find(Method::all_reduce), at_speed.best_all_reduce(0),
@@ -107,7 +109,6 @@ std::string ratio(std::optional<double> value) {
 }
 
 std::string speeds_text(const StudyOutcome& outcome) {
-  if (outcome.speeds.size() == 1) return "";
   std::string text = "With devices of other speeds, sooner than the best gossip and than AR-SGD:\n";
   for (const SpeedOutcome& at_speed : outcome.speeds) {
     const MethodOutcome* gossip = at_speed.best_gossip(0);

@@ -5,12 +5,13 @@
 namespace moshpit {
 namespace {
 
-// Where all are as fast a balanced AR-SGD is one that overlaps. Among 81 a run of Moshpit SGD takes
-// as long as five of another method, most of it for what peers tell one another.
+// Where all are as fast a balanced AR-SGD is one that overlaps. A run of Moshpit SGD takes as long
+// as three to five of another method, most of it for what peers tell one another.
 bool is_worth_a_run(Method method, const ResNetExperiment& options) {
-  if (options.cluster == "homogeneous") return method != Method::all_reduce_balanced;
-  const bool has_large_groups = method == Method::moshpit || method == Method::moshpit_overlapped;
-  return !(options.quick && has_large_groups);
+  const bool homogeneous = options.cluster == "homogeneous";
+  if (method == Method::all_reduce_balanced) return !homogeneous;
+  if (method == Method::moshpit) return homogeneous || !options.quick;
+  return method != Method::moshpit_overlapped || !options.quick;
 }
 
 bool is_compared(const MethodDescription& method, const ResNetExperiment& options) {
@@ -29,6 +30,7 @@ ResNetScale scale_of(const ResNetExperiment& options) {
     scale.passes = homogeneous ? 5 : 2.5;
     scale.evaluations = 27;
     scale.rates = {0.2f, 0.4f};
+    if (options.model == "mlp") scale.rates.insert(scale.rates.begin(), 0.1f);
     scale.periods = {1, 2};
   } else {
     scale.passes = 10;

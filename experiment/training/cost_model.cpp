@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <limits>
 
 #include "experiment/ring_cost.hpp"
 #include "experiment/training/all_reduce_sgd.hpp"
@@ -14,6 +15,7 @@ class CostModel {
   CostModel(const Cluster& cluster, double period) : cluster_(cluster), period_(period) {
     for (std::size_t i = 0; i < cluster.devices.size(); ++i) {
       step_ = std::max(step_, seconds(cluster.step_time(i)));
+      fastest_step_ = std::min(fastest_step_, seconds(cluster.step_time(i)));
     }
   }
 
@@ -43,11 +45,11 @@ class CostModel {
       case Method::pair_gossip:
         return at_their_own_pace(delay() + vector());
       case Method::moshpit:
-        return called_by_the_fastest(square_for(cluster_.devices.size()), false);
+        return called_by_the_fastest(square_for(cluster_.devices.size()));
       case Method::moshpit_small_overlapped:
-        return called_by_the_fastest(smallest_groups_for(cluster_.devices.size()), true);
+        return beside_their_rounds(smallest_groups_for(cluster_.devices.size()));
       case Method::moshpit_overlapped:
-        return called_by_the_fastest(square_for(cluster_.devices.size()), true);
+        return beside_their_rounds(square_for(cluster_.devices.size()));
     }
     return 0;
   }
@@ -90,26 +92,31 @@ class CostModel {
   }
 
   // Whoever is ready first calls the others, which come when their step under way is done.
-  double called_by_the_fastest(const Grid& grid, bool overlapped) const {
-    const double round = group_round(grid);
-    double fastest = step_;
-    for (std::size_t i = 0; i < cluster_.devices.size(); ++i) {
-      fastest = std::min(fastest, seconds(cluster_.step_time(i)));
-    }
-    const double working = std::max(period_ * fastest, step_);
-    const double cycle = overlapped ? std::max(working, round) : working + round;
-    const double time = overlapped ? cycle : working;
+  double called_by_the_fastest(const Grid& grid) const {
+    const double working = std::max(period_ * fastest_step_, step_);
     double steps = 0;
     for (std::size_t i = 0; i < cluster_.devices.size(); ++i) {
-      const double fit = std::floor(time / seconds(cluster_.step_time(i)) + 1e-9);
+      const double fit = std::floor(working / seconds(cluster_.step_time(i)) + 1e-9);
       steps += std::clamp(fit, 1.0, period_);
     }
-    return steps / cycle;
+    return steps / (working + group_round(grid));
+  }
+
+  // They come when a part of their batch is done, and make up to a period beside a round.
+  double beside_their_rounds(const Grid& grid) const {
+    const double last_comes = (step_ - fastest_step_) / parts_of_a_batch / 2;
+    const double cycle = std::max(period_ * fastest_step_, last_comes + group_round(grid));
+    double sum = 0;
+    for (std::size_t i = 0; i < cluster_.devices.size(); ++i) {
+      sum += std::min(period_ / cycle, 1 / seconds(cluster_.step_time(i)));
+    }
+    return sum;
   }
 
   const Cluster& cluster_;
   double period_;
-  double step_ = 0;
+  double step_ = 0;  // of the slowest device
+  double fastest_step_ = std::numeric_limits<double>::infinity();
 };
 
 }  // namespace

@@ -44,6 +44,10 @@ extern const std::array<MethodDescription, method_count> methods;
 
 const MethodDescription& describe(Method method);
 
+inline bool is_push_sum(const MethodDescription& one) {
+  return one.method >= Method::push_sum && one.method <= Method::push_sum_two_overlapped;
+}
+
 struct TrainingResult {
   TrainingCurve curve;
   AveragingTally tally;  // of Moshpit SGD; else zeros

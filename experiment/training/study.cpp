@@ -282,8 +282,7 @@ const MethodOutcome* SpeedOutcome::best_gossip(std::size_t target) const {
 }
 
 const MethodOutcome* SpeedOutcome::best_push_sum(std::size_t target) const {
-  return earliest(*this, target,
-                  [](const MethodDescription& one) { return one.word.starts_with("sgp"); });
+  return earliest(*this, target, is_push_sum);
 }
 
 const MethodOutcome* SpeedOutcome::best_moshpit(std::size_t target) const {

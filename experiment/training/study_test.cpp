@@ -216,5 +216,18 @@ TEST(CostModel, IsWhatTheSimulationMeasures) {
   }
 }
 
+TEST(CostModel, KnowsThatSlowDevicesWorkOnBesideTheRoundsOfFastOnes) {
+  Cluster cluster = test_cluster(9);
+  for (std::size_t i = 0; i < 9; ++i) cluster.devices[i].samples_per_second = i == 0 ? 1 : 0.35;
+  cluster.round_delay = Duration{0};
+  TrainingPlan plan = only_averaging(6);
+  plan.period = 4;
+  Quadratic model(50'000);
+  const Method method = Method::moshpit_overlapped;
+  const auto result = run_method(method, cluster, plan, model, random_dataset(96, 50'000));
+  const double predicted = predicted_samples_per_second(method, cluster, plan.period);
+  EXPECT_NEAR(result.charged_samples_per_second / predicted, 1, 0.08);
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -17,11 +17,12 @@ class TorchModel(TrainedModel):
     """Train the module as ever, with trainer.after_batch() instead of optimizer.step().
 
     The peers average the parameters that require gradients; the buffers of floats, as the
-    statistics of batch normalisation; and what the optimizer remembers. That may be any optimizer
-    that remembers nothing but zeros before its first step: SGD, Adam, AdamW, RAdam, RMSprop,
-    Adadelta, Adagrad. With average_moments=False it stays with each peer: then any optimizer will
-    do, and with Adam a third of the bytes travel. Collective runs refuse that. In outer runs it
-    never travels, and average_moments=False only lets the peers have different optimizers.
+    statistics of batch normalisation, and its count if it has no momentum; and what the optimizer
+    remembers. That may be any optimizer that remembers nothing but zeros before its first step:
+    SGD, Adam, AdamW, RAdam, RMSprop, Adadelta, Adagrad. With average_moments=False it stays with
+    each peer: then any optimizer will do, and with Adam a third of the bytes travel. Collective
+    runs refuse that. In outer runs it never travels, and average_moments=False only lets the peers
+    have different optimizers.
 
     Frozen parameters do not travel, so that who fine-tunes a large model with LoRA averages the few
     that it adds. Freeze before you make this object. All peers load the same weights, and whoever
@@ -113,8 +114,11 @@ class TorchModel(TrainedModel):
             self.own_memory[0] = 1
             return
         for copy, tensor in zip(self._copies[part], self._tensors(part)):
-            if copy.data_ptr() != tensor.data_ptr():
-                tensor.copy_(copy if tensor.is_floating_point() else copy.round())
+            if part == "statistics" and not tensor.is_floating_point():
+                # Never back: a codec may round away what a period has added.
+                tensor.clamp_(min=round(min(max(copy.item(), 0), 1e15)))
+            elif copy.data_ptr() != tensor.data_ptr():
+                tensor.copy_(copy)
 
     def gradients_are_finite(self) -> bool:
         gradients = [parameter.grad for parameter in self._parameters()

@@ -111,6 +111,8 @@ class TorchModel(Test):
         for network in networks:
             network(inputs + 1)
         self.assertTrue(torch.equal(networks[0].running_mean, networks[1].running_mean))
+        late.store("statistics")  # they say 5
+        self.assertEqual(networks[1].num_batches_tracked, 6)
 
     def test_what_is_frozen_stays_and_does_not_travel(self):
         network = small_network()

@@ -37,6 +37,21 @@ def events(text):
     return [json.loads(line) for line in text.splitlines()]
 
 
+def write_images(folder):
+    """16 x 16 pixels of noise with a bright band: at which height, is the class."""
+    draw = random.Random(1)
+    for kind, count in (("train", 640), ("t10k", 160)):
+        labels = [draw.randrange(4) for _ in range(count)]
+        images = bytearray(draw.randrange(100) for _ in range(256 * count))
+        for i, label in enumerate(labels):
+            begin = 256 * i + 64 * label
+            images[begin:begin + 64] = b"\xc8" * 64
+        with open(os.path.join(folder, kind + "-images-idx3-ubyte"), "wb") as file:
+            file.write(struct.pack(">4I", 2051, count, 16, 16) + images)
+        with open(os.path.join(folder, kind + "-labels-idx1-ubyte"), "wb") as file:
+            file.write(struct.pack(">2I", 2049, count) + bytes(labels))
+
+
 class Member:
     """A peer in a process of its own, its events as they come. A thread takes them from it: a
     process whose pipe is full stands still, and its group with it."""

@@ -15,21 +15,6 @@ from program_test import MOSHPIT, PATIENCE, ProgramTest, events, run
 
 
 class Experiments(ProgramTest):
-    def test_federated_goes_on_with_the_runs_that_it_kept(self):
-        with tempfile.TemporaryDirectory() as folder:
-            def report_and_runs(*more):
-                words = ("experiment", "federated", "--quick", "--peers", "4", "--period", "50",
-                         "--departures", "0", "--results", folder, "--json", *more)
-                report = events(run(*words, patience=10 * PATIENCE).stdout)[-1]
-                with open(os.path.join(folder, "runs.jsonl"), encoding="utf-8") as kept:
-                    return report, len([line for line in kept if line.strip()])
-
-            first = report_and_runs("--seeds", "1")
-            self.assertEqual(first[1], 3 * (5 + 1), "methods, rates and seeds")
-            self.assertEqual(report_and_runs("--seeds", "1"), first)
-            other = report_and_runs("--seeds", "1", "--concentration", "0.1")
-            self.assertEqual(other[1], 2 * first[1])
-
     def averaging(self, *words):
         result = run("simulate", "averaging", "--json", *words)
         self.assertEqual(result.returncode, 0, result.stderr)

@@ -15,7 +15,7 @@ import time
 import unittest
 import zlib
 
-from program_test import PATIENCE, ProgramTest, events, run
+from program_test import PATIENCE, ProgramTest, events, run, write_images
 
 NOUNS = ["peer", "group", "grid", "step", "vector", "mean", "key", "link", "round", "donor"]
 VERBS = ["meets", "leaves", "finds", "averages", "loses", "sends", "keeps", "asks", "follows"]
@@ -32,21 +32,6 @@ def write_text(file, seed=1):
     for _ in range(400):
         file.write(" ".join(sentence(draw) for _ in range(6)) + "\n\n")
     file.flush()
-
-
-def write_images(folder):
-    """16 x 16 pixels of noise with a bright band: at which height, is the class."""
-    draw = random.Random(1)
-    for kind, count in (("train", 640), ("t10k", 160)):
-        labels = [draw.randrange(4) for _ in range(count)]
-        images = bytearray(draw.randrange(100) for _ in range(256 * count))
-        for i, label in enumerate(labels):
-            begin = 256 * i + 64 * label
-            images[begin:begin + 64] = b"\xc8" * 64
-        with open(os.path.join(folder, kind + "-images-idx3-ubyte"), "wb") as file:
-            file.write(struct.pack(">4I", 2051, count, 16, 16) + images)
-        with open(os.path.join(folder, kind + "-labels-idx1-ubyte"), "wb") as file:
-            file.write(struct.pack(">2I", 2049, count) + bytes(labels))
 
 
 def png(width, height, pixels):
@@ -195,22 +180,6 @@ class Torch(ProgramTest):
             self.member("run", "--resume", kept, "--steps", "8", *words).ends()
             self.assertEqual(pathlib.Path(model + ".pieces").read_bytes(),
                              pathlib.Path(kept, "pieces").read_bytes())
-
-    def test_experiment(self):
-        with tempfile.TemporaryDirectory() as folder:
-            write_images(folder)
-            words = ("experiment", "resnet", "--cluster", "homogeneous",
-                     "--quick", "--passes", "8", "--seeds", "1", "--results", folder,
-                     "--methods", "moshpit-sgd", "--data", folder, "--json")
-            report = events(run(*words).stdout)[-1]
-            kept = os.path.getsize(os.path.join(folder, "runs.jsonl"))
-            self.assertEqual(report["model"], "resnet")
-            self.assertEqual([method["name"] for method in report["methods"]], ["moshpit-sgd"])
-            self.assertGreater(report["all_reduce_accuracy"], 0.9)
-            self.assertGreater(report["methods"][0]["final_accuracy"], 0.9)
-            # All is found again: one line end more.
-            self.assertEqual(events(run(*words).stdout)[-1], report)
-            self.assertEqual(os.path.getsize(os.path.join(folder, "runs.jsonl")), kept + 1)
 
     def test_text_while_processes_are_killed(self):
         with tempfile.NamedTemporaryFile("w", suffix=".txt") as file:

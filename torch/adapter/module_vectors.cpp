@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstring>
 #include <fmt/format.h>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -15,6 +16,9 @@ namespace moshpit {
 namespace {
 
 using torch::Tensor;
+
+// Whatever others send, it stays an int64.
+constexpr float largest_count = 1e15f;
 
 std::size_t elements(const std::vector<Tensor>& tensors) {
   std::size_t sum = 0;
@@ -86,6 +90,10 @@ std::vector<Tensor> counters_of(torch::nn::Module& module) {
   return counters;
 }
 
+bool lies_in(const float& value, std::span<const float> part) {
+  return std::less_equal{}(part.data(), &value) && std::less{}(&value, part.data() + part.size());
+}
+
 // A tensor registered twice (shared weights) counts once.
 bool is_new(TensorSet& seen, const Tensor& tensor) {
   return seen.insert(tensor.unsafeGetTensorImpl()).second;
@@ -154,16 +162,17 @@ Result<void> ModuleVectors::collect() {
       }
     }
   }
-  using torch::nn::BatchNorm1d, torch::nn::BatchNorm2d, torch::nn::BatchNorm3d;
-  for (Tensor& counter : counters_of<BatchNorm1d, BatchNorm2d, BatchNorm3d>(*module_)) {
-    counter.set_data(counter.to(torch::kFloat32));
-  }
   for (const auto& item : module_->named_buffers()) {
     if (!is_new(seen, item.value()) || is_constant(item.value())) continue;
     if (auto checked = check_float(item.key(), item.value(), tensors_.front().device()); !checked) {
       return checked;
     }
     tensors_.push_back(item.value());
+  }
+  using torch::nn::BatchNorm1d, torch::nn::BatchNorm2d, torch::nn::BatchNorm3d;
+  for (const Tensor& count : counters_of<BatchNorm1d, BatchNorm2d, BatchNorm3d>(*module_)) {
+    counters_.push_back({count, elements(tensors_)});
+    tensors_.push_back(count.to(tensors_.front().device(), torch::kFloat32));
   }
   buffers_ = elements(tensors_) - parameters_;
   if (!optimizer_) return {};
@@ -300,10 +309,20 @@ void ModuleVectors::fetch(std::span<float> part) {
   take_back();
   if (part.data() == gradients().data()) gather_gradients();
   if (const auto copies = copies_of(part)) copies->host.copy_(copies->own);
+  for (const Counter& counter : counters_) {
+    if (lies_in(state()[counter.at], part)) state()[counter.at] = counter.count.item<float>();
+  }
 }
 
 void ModuleVectors::store(std::span<const float> part) {
   if (const auto copies = copies_of(part)) copies->own.copy_(copies->host);
+  for (Counter& counter : counters_) {
+    const float& mean = state()[counter.at];
+    // Never back: a codec may round away what a period has added.
+    if (lies_in(mean, part))
+      counter.count.clamp_min_(
+          static_cast<std::int64_t>(std::round(std::clamp(mean, 0.0f, largest_count))));
+  }
 }
 
 void ModuleVectors::zero_gradients() {

@@ -34,9 +34,10 @@ class ModuleVectors {
   // `optimizer` may be null; else it is SGD, Adam, AdamW or Lamb over parameters of this module.
   // Buffers of other types than floats, and those that are not finite, as a mask of -inf, are
   // constants: they stay what they are at each peer. But the count of a batch normalisation without
-  // a momentum becomes a float, and is averaged. Errors: invalid_argument, with a sentence, for any
-  // other optimizer, for parameters and statistics that are not float32, for parameters that share
-  // their memory and are not one tensor, and for a module on several devices.
+  // a momentum is among buffers(), at their end, and rises to what is stored there. Errors:
+  // invalid_argument, with a sentence, for any other optimizer, for parameters and statistics that
+  // are not float32, for parameters that share their memory and are not one tensor, and for a
+  // module on several devices.
   static Result<ModuleVectors> of(torch::nn::Module& module, torch::optim::Optimizer* optimizer);
 
   // What a Trainer takes (moshpit/trainer.hpp). Requires: an optimizer; this object stays where it
@@ -60,8 +61,8 @@ class ModuleVectors {
 
   // For whoever reads or writes spans beside a Trainer. `part` is gradients(), or any part of
   // state(): fetch it before you read it, and store what you wrote before the module is used. On
-  // the CPU this only gathers gradients that backward() put elsewhere, because zero_grad() had
-  // taken the others away.
+  // the CPU this only copies counts, and gathers gradients that backward() put elsewhere, because
+  // zero_grad() had taken the others away.
   void fetch(std::span<float> part);
   void store(std::span<const float> part);
 
@@ -76,6 +77,11 @@ class ModuleVectors {
   struct Copies {
     torch::Tensor host;
     torch::Tensor own;  // the module's
+  };
+
+  struct Counter {
+    torch::Tensor count;  // the module's integer
+    std::size_t at;       // in state()
   };
 
   ModuleVectors(torch::nn::Module& module, torch::optim::Optimizer* optimizer);
@@ -99,6 +105,7 @@ class ModuleVectors {
   std::size_t parameter_tensors_ = 0;   // how many of tensors_
   std::size_t parameters_ = 0;          // elements
   std::size_t buffers_ = 0;
+  std::vector<Counter> counters_;
   std::size_t counts_ = 0;  // of steps seen
   torch::Tensor flat_;      // on the module's device
   torch::Tensor flat_gradients_;

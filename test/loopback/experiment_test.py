@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+"""The experiments that train without LibTorch, on little data: what they report and what they keep.
+
+  experiment_test.py PATH_OF_MOSHPIT [unittest arguments]
+"""
+
+import os
+import tempfile
+import unittest
+
+from program_test import PATIENCE, ProgramTest, events, run, write_images
+
+
+class Experiments(ProgramTest):
+    def test_resnet_on_images_of_ones_own(self):
+        with tempfile.TemporaryDirectory() as folder:
+            write_images(folder)
+            names = ["ar-sgd", "ar-sgd-overlap", "sgp-1", "moshpit-sgd"]
+            words = ("experiment", "resnet", "--cluster", "homogeneous", "--quick", "--passes", "8",
+                     "--seeds", "1", "--results", folder, "--methods", ",".join(names),
+                     "--data", folder)
+            report = events(run(*words, "--json", patience=10 * PATIENCE).stdout)[-1]
+            kept = os.path.getsize(os.path.join(folder, "runs.jsonl"))
+            self.assertEqual(report["model"], "resnet")
+            self.assertEqual([method["name"] for method in report["methods"]], names)
+            self.assertGreater(report["all_reduce_accuracy"], 0.9)
+            for method in report["methods"]:
+                self.assertGreater(method["final_accuracy"], 0.9, method["name"])
+            blocking, overlapped, push_sum, moshpit = (method["seconds_to_target"]
+                                                       for method in report["methods"])
+            self.assertLess(overlapped, blocking)
+            self.assertAlmostEqual(report["speedup_over_blocking_all_reduce"], blocking / moshpit)
+            self.assertAlmostEqual(report["speedup_over_push_sum"], push_sum / moshpit)
+            # All is found again: one line end more.
+            self.assertEqual(events(run(*words, "--json").stdout)[-1], report)
+            self.assertEqual(os.path.getsize(os.path.join(folder, "runs.jsonl")), kept + 1)
+            self.assertIn(f"{blocking / moshpit:.2f} times as soon as AR-SGD.", run(*words).stdout)
+
+    def test_federated_goes_on_with_the_runs_that_it_kept(self):
+        with tempfile.TemporaryDirectory() as folder:
+            def report_and_runs(*more):
+                words = ("experiment", "federated", "--quick", "--peers", "4", "--period", "50",
+                         "--departures", "0", "--results", folder, "--json", *more)
+                report = events(run(*words, patience=10 * PATIENCE).stdout)[-1]
+                with open(os.path.join(folder, "runs.jsonl"), encoding="utf-8") as kept:
+                    return report, len([line for line in kept if line.strip()])
+
+            first = report_and_runs("--seeds", "1")
+            self.assertEqual(first[1], 3 * (5 + 1), "methods, rates and seeds")
+            self.assertEqual(report_and_runs("--seeds", "1"), first)
+            other = report_and_runs("--seeds", "1", "--concentration", "0.1")
+            self.assertEqual(other[1], 2 * first[1])
+
+    def averaging(self, *words):
+        result = run("simulate", "averaging", "--json", *words)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        return events(result.stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
