@@ -127,8 +127,7 @@ std::string choices_text(const ResNetExperiment& options, const ResNetScale& sca
   const Cluster chooses = read_cluster(devices_text(), scale.cluster_to_choose).value();
   return fmt::format(
       "Each method takes the best of the rates {}, periods {} and slow momenta {}; on {} devices "
-      "if "
-      "it averages parameters.\nSeeds: {} to choose, {} to measure, {} at other speeds.",
+      "if it averages parameters.\nSeeds: {} to choose, {} to measure, {} at other speeds.",
       fmt::join(scale.rates, "/"), fmt::join(scale.periods, "/"),
       fmt::join(scale.slow_momenta, "/"), chooses.devices.size(), scale.seeds_to_choose,
       options.seeds, scale.seeds_at_other_speeds);

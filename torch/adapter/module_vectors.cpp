@@ -318,10 +318,10 @@ void ModuleVectors::store(std::span<const float> part) {
   if (const auto copies = copies_of(part)) copies->own.copy_(copies->host);
   for (Counter& counter : counters_) {
     const float& mean = state()[counter.at];
+    if (!lies_in(mean, part)) continue;
     // Never back: a codec may round away what a period has added.
-    if (lies_in(mean, part))
-      counter.count.clamp_min_(
-          static_cast<std::int64_t>(std::round(std::clamp(mean, 0.0f, largest_count))));
+    const float whole = std::round(std::clamp(mean, 0.0f, largest_count));
+    counter.count.clamp_min_(static_cast<std::int64_t>(whole));
   }
 }
 
