@@ -150,6 +150,7 @@ void declare_preemption(CLI::App& experiment, int& exit_code) {
       ->capture_default_str();
   command->add_option("--seed", plan.seed, "Of everything that is drawn")->capture_default_str();
   command->add_flag("--quick", options->quick, "In at most 20 minutes of two processors");
+  declare_results(*command, options->results);
   command->add_option("--plot", options->plot, "Draw the losses into this SVG file");
   command->footer(
       "Exit code 1 if no peer came to the end of the run, or if it hung.\n"

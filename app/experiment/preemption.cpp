@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "app/experiment/preemption_store.hpp"
+#include "app/learners.hpp"
 #include "app/picture_file.hpp"
 #include "experiment/line_chart.hpp"
 
@@ -45,8 +47,8 @@ PreemptionPlan alone(const PreemptionPlan& plan, const TrainingTally::Counts& co
   return one;
 }
 
-Curve curve(const std::string& name, const TrainingTally& tally, bool by_time) {
-  const auto points = tally.curve();
+Curve curve(const std::string& name, const PreemptionOutcome& outcome, bool by_time) {
+  const auto& points = outcome.curve;
   const std::size_t bin = (points.size() + drawn_points - 1) / drawn_points;
   Curve drawn{name, {}};
   for (std::size_t i = 0; i < points.size(); i += bin) {
@@ -66,15 +68,15 @@ std::string picture(const PreemptionOutcome& swarm, const PreemptionOutcome& one
     Panel panel;
     panel.x_title = by_time ? "minutes" : "samples";
     panel.y_title = "nats";
-    panel.curves = {curve("one process", one.tally, by_time),
-                    curve("killed all the time", swarm.tally, by_time)};
+    panel.curves = {curve("one process", one, by_time),
+                    curve("killed all the time", swarm, by_time)};
     chart.panels.push_back(std::move(panel));
   }
   return svg(chart);
 }
 
 std::string row(const char* name, const PreemptionOutcome& outcome) {
-  const auto counts = outcome.tally.counts();
+  const auto& counts = outcome.counts;
   return fmt::format("{:<22} {:>7.4f} {:>7} {:>9.0f} {:>9.1f} {:>6} {:>7} {:>8.1f}\n", name,
                      outcome.loss(), counts.steps, counts.samples,
                      counts.samples / static_cast<double>(counts.steps), outcome.kills,
@@ -82,7 +84,7 @@ std::string row(const char* name, const PreemptionOutcome& outcome) {
 }
 
 std::string table(const PreemptionOutcome& swarm, const PreemptionOutcome& one) {
-  const auto counts = swarm.tally.counts();
+  const auto& counts = swarm.counts;
   const auto [least, most] = std::ranges::minmax(swarm.losses);
   return fmt::format(
       "{:<22} {:>7} {:>7} {:>9} {:>9} {:>6} {:>7} {:>8}\n{}{}\n"
@@ -101,7 +103,7 @@ std::string table(const PreemptionOutcome& swarm, const PreemptionOutcome& one) 
 
 nlohmann::json report(const PreemptionExperiment& options, const PreemptionOutcome& swarm,
                       const PreemptionOutcome& one) {
-  const auto counts = swarm.tally.counts();
+  const auto& counts = swarm.counts;
   return {{"event", "report"},
           {"model", options.plan.settings.model},
           {"peers", options.peers},
@@ -116,8 +118,8 @@ nlohmann::json report(const PreemptionExperiment& options, const PreemptionOutco
           {"failures", swarm.failures},
           {"steps", counts.steps},
           {"samples", counts.samples},
-          {"samples_one_process", one.tally.counts().samples},
-          {"steps_one_process", one.tally.counts().steps},
+          {"samples_one_process", one.counts.samples},
+          {"steps_one_process", one.counts.steps},
           {"rounds_averaged", counts.averaged},
           {"rounds_taken_over", counts.taken_over},
           {"rounds_alone", counts.alone},
@@ -130,23 +132,39 @@ nlohmann::json report(const PreemptionExperiment& options, const PreemptionOutco
 // The one process that all are compared with has one processor, too.
 void give_each_one_thread() { setenv("OMP_NUM_THREADS", "1", 0); }
 
+Result<PreemptionOutcome> find_or_run(const PreemptionPlan& plan, PreemptionStore& store,
+                                      const Output& output, const Interrupt& interrupt) {
+  if (auto found = store.find(plan)) {
+    output.say(
+        "  this run was kept from before; with another folder for --results it is made anew");
+    return *std::move(found);
+  }
+  auto outcome = PreemptionRun(plan, output, interrupt).run();
+  if (outcome && !interrupt.requested()) store.add(plan, *outcome);
+  return outcome;
+}
+
 }  // namespace
 
 int run_preemption_experiment(PreemptionExperiment options, const Output& output,
                               const Interrupt& interrupt) {
-  if (const auto good = check_picture_file(options.plot); !good) return output.fail(good.error());
-  give_each_one_thread();
   PreemptionPlan& plan = options.plan;
+  // What is kept belongs to the program that trains.
+  if (needs_torch(plan.settings) && !has_torch()) return output.fail(become_torch_program());
+  if (const auto good = check_picture_file(options.plot); !good) return output.fail(good.error());
+  auto store = PreemptionStore::open(options.results, plan.data);
+  if (!store) return output.fail(store.error());
+  give_each_one_thread();
   plan.devices = devices(options.peers);
   if (plan.steps == 0) plan.steps = options.quick ? quick_steps : full_steps;
   output.say(fmt::format("{} processes that are killed, one every {:.0f} s on the mean:",
                          options.peers, plan.kill_every));
-  auto swarm = PreemptionRun(plan, output, interrupt).run();
+  auto swarm = find_or_run(plan, *store, output, interrupt);
   if (interrupt.requested()) return Interrupt::exit_code;
   if (!swarm) return output.fail(swarm.error());
-  const PreemptionPlan one_plan = alone(plan, swarm->tally.counts());
+  const PreemptionPlan one_plan = alone(plan, swarm->counts);
   output.say("one process:");
-  auto one = PreemptionRun(one_plan, output, interrupt).run();
+  auto one = find_or_run(one_plan, *store, output, interrupt);
   if (interrupt.requested()) return Interrupt::exit_code;
   if (!one) return output.fail(one.error());
   output.say("\n" + table(*swarm, *one));

@@ -14,6 +14,7 @@ struct PreemptionExperiment {
   PreemptionPlan plan;
   std::uint32_t peers = 8;
   bool quick = false;
+  std::string results = "experiment-preemption";
   std::string plot;  // SVG file; empty: nothing is drawn
   bool json = false;
 };

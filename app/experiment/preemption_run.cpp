@@ -100,6 +100,8 @@ Result<PreemptionOutcome> PreemptionRun::run() {
     }
   }
   if (auto watched = watch(); !watched) return watched.error();
+  outcome_.curve = tally_.curve();
+  outcome_.counts = tally_.counts();
   outcome_.seconds = now();
   return std::move(outcome_);
 }
@@ -133,7 +135,7 @@ Result<void> PreemptionRun::listen() {
 
 void PreemptionRun::heard(std::size_t seat, const nlohmann::json& event) {
   const std::uint64_t step_before = newest_step();
-  outcome_.tally.hear(seat, event, now());
+  tally_.hear(seat, event, now());
   if (newest_step() > step_before) newest_step_came_ = now();
   const std::string kind = event.value("event", "");
   if (kind == "member") {
@@ -199,7 +201,7 @@ Result<void> PreemptionRun::fill_seats() {
 void PreemptionRun::tell() {
   if (now() - told_ < telling_pause) return;
   told_ = now();
-  const auto curve = outcome_.tally.curve();
+  const auto curve = tally_.curve();
   if (curve.empty()) return;
   const TrainingTally::Point& last = curve.back();
   output_.say(

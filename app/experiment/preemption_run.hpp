@@ -42,7 +42,8 @@ struct PreemptionPlan {
 };
 
 struct PreemptionOutcome {
-  TrainingTally tally;
+  std::vector<TrainingTally::Point> curve;
+  TrainingTally::Counts counts;
   std::vector<double> losses;  // on data that nobody trains on, of each peer that came to the end
   std::uint64_t kills = 0;
   bool founder_killed = false;
@@ -82,7 +83,7 @@ class PreemptionRun {
   double now() const;
   double drawn(double mean);
   std::size_t training() const;
-  std::uint64_t newest_step() const { return outcome_.tally.newest_step(); }
+  std::uint64_t newest_step() const { return tally_.newest_step(); }
   bool ending() const { return !outcome_.losses.empty(); }
   void tell();
 
@@ -93,6 +94,7 @@ class PreemptionRun {
   MemberProcesses members_;
   std::vector<Seat> seats_;
   std::vector<std::size_t> seat_of_;  // of each process ever started
+  TrainingTally tally_;
   PreemptionOutcome outcome_;
   Clock::time_point began_ = Clock::now();
   double next_kill_ = 0;

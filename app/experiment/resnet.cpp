@@ -47,11 +47,12 @@ bool is_only_timed(const RunChoice& choice) {
 class Runs {
  public:
   Runs(std::string model, const ResNetScale& scale, const Dataset& dataset, RunStore& store,
-       const Interrupt& interrupt)
+       const Output& output, const Interrupt& interrupt)
       : model_(std::move(model)),
         scale_(scale),
         dataset_(dataset),
         store_(store),
+        output_(output),
         interrupt_(interrupt) {
     settings_ = fmt::format("{} batch {} passes {} evaluations {} data {}", model_, scale.batch,
                             scale.passes, scale.evaluations, fingerprint(dataset));
@@ -66,7 +67,7 @@ class Runs {
         if (is_only_timed(choices[i]) != timed_ones) {
           return results ? (*results)[i] : TrainingResult{};
         }
-        TrainingResult result = one(choices[i]);
+        TrainingResult result = one(choices[i], bar);
         bar.advance();
         return result;
       };
@@ -76,13 +77,13 @@ class Runs {
   }
 
  private:
-  TrainingResult one(const RunChoice& choice) {
+  TrainingResult one(const RunChoice& choice, ProgressBar& bar) {
     const std::string key =
         fmt::format("{} | {} {} speed {} rate {} period {} slow {} seed {}", settings_,
                     describe(choice.method).word, choice.cluster, choice.speed, choice.rate,
                     choice.period, choice.slow_momentum, choice.seed);
     if (const auto done = store_.find(key)) return *done;
-    const auto model = model_for(choice);
+    const auto model = model_for(choice, bar);
     TrainingPlan plan;
     plan.rate = choice.rate;
     plan.period = choice.period;
@@ -95,20 +96,40 @@ class Runs {
     plan.evaluations = scale_.evaluations;
     TrainingResult result = run_method(choice.method, cluster, plan, *model, dataset_);
     store_.add(key, result);
+    bar.erase();
+    tell(choice, result.curve.points.back().accuracy);
     return result;
   }
 
-  std::unique_ptr<Model> model_for(RunChoice choice) {
+  // A log has no bar, and is all that is seen of hours.
+  void tell(const RunChoice& choice, double accuracy) const {
+    const MethodDescription& method = describe(choice.method);
+    output_.say(fmt::format("  {:.2f} %  {}: {} at {:.0f} %, rate {}, period {}, slow {}, seed {}",
+                            100 * accuracy, method.title, choice.cluster, 100 * choice.speed,
+                            choice.rate, choice.period, choice.slow_momentum, choice.seed));
+    output_.event({{"event", "run"},
+                   {"method", method.word},
+                   {"cluster", choice.cluster},
+                   {"speed", choice.speed},
+                   {"rate", choice.rate},
+                   {"period", choice.period},
+                   {"slow_momentum", choice.slow_momentum},
+                   {"seed", choice.seed},
+                   {"accuracy", accuracy}});
+  }
+
+  std::unique_ptr<Model> model_for(RunChoice choice, ProgressBar& bar) {
     if (!is_only_timed(choice)) return make_model(model_, dataset_);
     choice.method = Method::all_reduce;
     choice.speed = 1;
-    return std::make_unique<KnownAccuracies>(one(choice).curve);
+    return std::make_unique<KnownAccuracies>(one(choice, bar).curve);
   }
 
   std::string model_;
   const ResNetScale& scale_;
   const Dataset& dataset_;
   RunStore& store_;
+  const Output& output_;
   const Interrupt& interrupt_;
   std::string settings_;
 };
@@ -153,8 +174,8 @@ int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
   if (!store) return output.fail(store.error());
   if (const auto good = check_picture_file(options.plot); !good) return output.fail(good.error());
   const std::string title = title_of(options, *cluster, scale);
-  output.say(title + "\n" + choices_text(options, scale) + "\n");
-  Runs runs(options.model, scale, *dataset, *store, interrupt);
+  output.say(title + "\n" + choices_text(options, scale));
+  Runs runs(options.model, scale, *dataset, *store, output, interrupt);
   const StudyPlan plan{.cluster = options.cluster,
                        .cluster_to_choose = scale.cluster_to_choose,
                        .methods = scale.methods,
@@ -173,7 +194,7 @@ int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
       },
       [&](const std::vector<RunChoice>& choices) { return runs.all(choices); });
   if (!outcome) return Interrupt::exit_code;
-  output.say(report_text(*outcome));
+  output.say("\n" + report_text(*outcome));
   nlohmann::json report = report_json(*outcome);
   report["cluster"] = options.cluster;
   report["quick"] = options.quick;

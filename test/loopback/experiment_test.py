@@ -19,7 +19,8 @@ class Experiments(ProgramTest):
             words = ("experiment", "resnet", "--cluster", "homogeneous", "--quick", "--passes", "8",
                      "--seeds", "1", "--results", folder, "--methods", ",".join(names),
                      "--data", folder)
-            report = events(run(*words, "--json", patience=10 * PATIENCE).stdout)[-1]
+            *runs, report = events(run(*words, "--json", patience=10 * PATIENCE).stdout)
+            self.assertEqual({one["method"] for one in runs}, set(names), "each is told when done")
             kept = os.path.getsize(os.path.join(folder, "runs.jsonl"))
             self.assertEqual(report["model"], "resnet")
             self.assertEqual([method["name"] for method in report["methods"]], names)
@@ -32,7 +33,7 @@ class Experiments(ProgramTest):
             self.assertAlmostEqual(report["speedup_over_blocking_all_reduce"], blocking / moshpit)
             self.assertAlmostEqual(report["speedup_over_push_sum"], push_sum / moshpit)
             # All is found again: one line end more.
-            self.assertEqual(events(run(*words, "--json").stdout)[-1], report)
+            self.assertEqual(events(run(*words, "--json").stdout), [report])
             self.assertEqual(os.path.getsize(os.path.join(folder, "runs.jsonl")), kept + 1)
             self.assertIn(f"{blocking / moshpit:.2f} times as soon as AR-SGD.", run(*words).stdout)
 
@@ -51,10 +52,29 @@ class Experiments(ProgramTest):
             other = report_and_runs("--seeds", "1", "--concentration", "0.1")
             self.assertEqual(other[1], 2 * first[1])
 
-    def averaging(self, *words):
-        result = run("simulate", "averaging", "--json", *words)
-        self.assertEqual(result.returncode, 0, result.stderr)
-        return events(result.stdout)
+    def test_preemption_goes_on_with_the_run_that_it_kept(self):
+        with tempfile.TemporaryDirectory() as data, tempfile.TemporaryDirectory() as results:
+            write_images(data)
+            words = ("experiment", "preemption", "--model", "mlp", "--hidden", "8", "--peers", "2",
+                     "--steps", "10", "--kill-every", "1000", "--data", data, "--results", results)
+
+            def report():
+                return events(run(*words, "--json", patience=5 * PATIENCE).stdout)[-1]
+
+            first = report()
+            self.assertEqual(report(), first, "to the last digit of the minutes")
+            self.assertEqual(run(*words).stdout.count("kept from before"), 2)
+            # As if it had been killed while it wrote down what the one process came to.
+            kept = os.path.join(results, "runs.jsonl")
+            with open(kept, "rb") as file:
+                os.truncate(kept, len(file.read().rstrip()) - 9)
+            resumed = report()
+            self.assertEqual(resumed["minutes_swarm"], first["minutes_swarm"])
+            self.assertNotEqual(resumed["minutes_one_process"], first["minutes_one_process"])
+            nowhere = os.path.join(data, "nowhere")
+            self.refused(run("experiment", "preemption", "--model", "mlp", "--data", nowhere,
+                             "--results", nowhere), nowhere)
+            self.assertFalse(os.path.exists(nowhere))
 
 
 if __name__ == "__main__":

@@ -20,6 +20,8 @@ from program_test import PATIENCE, ProgramTest, events, run, write_images
 NOUNS = ["peer", "group", "grid", "step", "vector", "mean", "key", "link", "round", "donor"]
 VERBS = ["meets", "leaves", "finds", "averages", "loses", "sends", "keeps", "asks", "follows"]
 PLACES = ["in the morning", "behind a wall", "on the way", "for a while", "without a word"]
+# The loss of 100 pieces and two orders is 5.3 by guessing, and about 4.1 after 40 steps.
+LEARNT_SOMETHING = 4.7
 
 
 def sentence(draw):
@@ -144,10 +146,10 @@ class Torch(ProgramTest):
         with tempfile.NamedTemporaryFile("w", suffix=".txt") as file:
             write_text(file)
             report = self.train("--model", "albert-tiny", "--optimizer", "lamb", "--rate", "0.01",
-                                "--mode", "collective", "--target-batch", "32", "--steps", "12",
-                                "--sequence", "32", "--vocabulary", "100",
+                                "--mode", "collective", "--target-batch", "32", "--steps", "40",
+                                "--warm-up", "4", "--sequence", "32", "--vocabulary", "100",
                                 data=("--data", file.name))
-        self.assertLess(report["loss"], 6)  # log(100) and log(2) at chance: 5.3; it begins above
+        self.assertLess(report["loss"], LEARNT_SOMETHING)
 
     def test_texts_of_their_own(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -182,19 +184,20 @@ class Torch(ProgramTest):
                              pathlib.Path(kept, "pieces").read_bytes())
 
     def test_text_while_processes_are_killed(self):
-        with tempfile.NamedTemporaryFile("w", suffix=".txt") as file:
+        with tempfile.NamedTemporaryFile("w", suffix=".txt") as file, \
+                tempfile.TemporaryDirectory() as results:
             write_text(file)
             result = run("experiment", "preemption", "--data", file.name, "--sequence", "32",
                          "--vocabulary", "100", "--peers", "3", "--steps", "40",
                          "--target-batch", "32", "--warm-up", "4", "--kill-every", "4",
-                         "--away", "0.5", "--json", patience=300)
+                         "--away", "0.5", "--results", results, "--json", patience=300)
         self.assertEqual(result.returncode, 0, result.stderr)
         report = events(result.stdout)[-1]
         self.assertEqual(report["event"], "report")
         self.assertTrue(report["founder_killed"])
         self.assertGreater(report["finished"], 0)
-        self.assertLess(report["loss_swarm"], 6)
-        self.assertLess(report["loss_one_process"], 6)
+        self.assertLess(report["loss_swarm"], LEARNT_SOMETHING)
+        self.assertLess(report["loss_one_process"], LEARNT_SOMETHING)
 
     def test_wrong_words(self):
         self.refused(run("experiment", "resnet", "--methods", "best"), "ad-psgd")

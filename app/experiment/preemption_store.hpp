@@ -1,0 +1,36 @@
+// PreemptionStore: the finished runs of real processes, so that an experiment that is interrupted
+// costs one of them. No two such runs are alike: what is found is what came out that time.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "app/experiment/keyed_lines.hpp"
+#include "app/experiment/preemption_run.hpp"
+
+namespace moshpit {
+
+class PreemptionStore {
+ public:
+  // For runs on `data`, a file or a folder, as it is now; empty: drawn digits. Data count as others
+  // where a file has another name, length or time of change: ImageNet is too large to be read for
+  // that. Errors: io.
+  static Result<PreemptionStore> open(const std::filesystem::path& folder,
+                                      const std::filesystem::path& data);
+
+  std::optional<PreemptionOutcome> find(const PreemptionPlan& plan) const;
+  void add(const PreemptionPlan& plan, const PreemptionOutcome& outcome);
+
+ private:
+  PreemptionStore(KeyedLines lines, std::string data)
+      : lines_(std::move(lines)), data_(std::move(data)) {}
+
+  std::string key_of(const PreemptionPlan& plan) const;
+
+  KeyedLines lines_;
+  std::string data_;  // a digest of what its files look like
+};
+
+}  // namespace moshpit
