@@ -33,7 +33,7 @@ set_target_properties(moshpit_commands PROPERTIES UNITY_BUILD ON UNITY_BUILD_MOD
 set_source_files_properties(bench.cpp bench/all_reduce.cpp bench/catch_up.cpp bench/codec.cpp bench/kill.cpp bench/match.cpp
                             bench/training.cpp config.cpp demo.cpp
                             experiment.cpp id.cpp idle_options.cpp
-                            join.cpp layers.cpp participation.cpp run.cpp
+                            join.cpp layers.cpp participation.cpp plan_options.cpp run.cpp
                             simulate.cpp simulate_advise.cpp simulate_averaging.cpp simulate_conversation.cpp simulate_failpoints.cpp
                             simulate_mixing.cpp simulate_replay.cpp simulate_reshape.cpp simulate_shape.cpp simulate_swarm.cpp status.cpp unknown_words.cpp watch.cpp
                             PROPERTIES UNITY_GROUP command_line)

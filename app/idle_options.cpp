@@ -1,6 +1,5 @@
 #include "app/idle_options.hpp"
 
-#include <algorithm>
 #include <fmt/format.h>
 #include <string_view>
 
@@ -9,33 +8,8 @@
 namespace moshpit {
 namespace {
 
-struct PlanOption {
-  const char* name;
-  std::vector<TrainingMode> modes;  // in which it says something
-};
-
-const std::vector<PlanOption>& plan_options() {
-  using enum TrainingMode;
-  static const std::vector<PlanOption> all{
-      {"--mode", {moshpit_sgd, collective, outer}},
-      {"--grid", {moshpit_sgd, collective, outer}},
-      {"--expect", {moshpit_sgd, collective, outer}},
-      {"--group", {moshpit_sgd, collective, outer}},
-      {"--rounds", {moshpit_sgd, collective, outer}},
-      {"--seed", {moshpit_sgd, collective, outer}},
-      {"--codec", {moshpit_sgd, collective, outer}},
-      {"--overlap", {moshpit_sgd, collective, outer}},
-      {"--period", {moshpit_sgd, outer}},
-      {"--period-seconds", {moshpit_sgd, outer}},
-      {"--slow-momentum", {moshpit_sgd}},
-      {"--target-batch", {collective}},
-      {"--state-every", {collective, outer}},
-      {"--state-codec", {collective, outer}},
-      {"--outer-rate", {outer}},
-      {"--outer-momentum", {outer}},
-  };
-  return all;
-}
+// The plan has the grid too, which may change as peers come and go.
+constexpr const char* grid_options[] = {"grid", "expect", "group"};
 
 // A setting of the run that says something to some models or optimizers only.
 struct SettingOption {
@@ -63,17 +37,22 @@ std::vector<std::string> idle_options(const RunOptions& options) {
   const CLI::App& run = *options.participation.command;
   const bool resumes = !options.resume.empty();
   std::vector<std::string> sentences;
+  const auto note = [&](const std::string& name, const std::string& why) {
+    if (run.count("--" + name) == 0) return;
+    sentences.push_back(fmt::format("--{} does nothing here: {}.", name, why));
+  };
+  constexpr const char* has_a_plan = "the run goes on with its plan";
   for (const PlanOption& option : plan_options()) {
-    if (run.count(option.name) == 0) continue;
     if (resumes) {
-      sentences.push_back(
-          fmt::format("{} does nothing here: the run goes on with its plan.", option.name));
-    } else if (std::ranges::find(option.modes, options.mode) == option.modes.end()) {
-      sentences.push_back(fmt::format("{} does nothing here: it is for --mode {}.", option.name,
-                                      names(option.modes)));
+      note(option.name, has_a_plan);
+    } else if (!option.counts_in(options.participation.plan.mode)) {
+      note(option.name, "it is for --mode " + names(option.modes));
     }
   }
-  if (resumes) return sentences;  // settings other than the plan's are refused
+  if (resumes) {
+    for (const char* name : grid_options) note(name, has_a_plan);
+    return sentences;  // settings other than the plan's are refused
+  }
   for (const SettingOption& option : setting_options) {
     const std::string& trained = options.participation.settings.*option.whose;
     if (run.count(option.name) == 0 || trained.starts_with(option.beginning)) continue;

@@ -23,8 +23,12 @@ struct JoinOptions {
 Result<RunSettings> agreed_settings(const ParticipationOptions& options, const RunPlan& plan) {
   auto settings = run_settings_from(plan.settings);
   if (!settings) return settings;
-  const std::string conflict =
-      difference(*settings, options.settings, settings_given(*options.command));
+  std::string conflict = difference(*settings, options.settings, settings_given(*options.command));
+  // Who comes back by `moshpit run` has the command that began the run, or that resumed it, which
+  // may name what its plan does not have.
+  if (conflict.empty() && options.command->get_name() == "join") {
+    conflict = difference(plan, options.plan, *options.command);
+  }
   if (conflict.empty()) return settings;
   return Error(ErrorCode::incompatible,
                "This run's " + conflict + ": leave your settings out to take part with its own.");
@@ -65,11 +69,13 @@ int take_part_in(const JoinOptions& options) {
 
 // Of the options that a run is started with, those that say something else here.
 void declare_what_the_run_has(CLI::App& command) {
-  for (const RunSetting& one : run_settings()) {
-    command.get_option("--" + one.name)
+  const auto mark = [&command](const std::string& name) {
+    command.get_option("--" + name)
         ->group("Of the run, which has them already: another value is refused")
         ->default_str("");
-  }
+  };
+  for (const RunSetting& one : run_settings()) mark(one.name);
+  for (const PlanOption& one : plan_options()) mark(one.name);
 }
 
 }  // namespace
@@ -118,6 +124,7 @@ void declare_join(CLI::App& program, int& exit_code) {
   CLI::App* command = program.add_subcommand("join", "Take part in a run");
   command->add_option("invite", options->invite, "As printed by 'moshpit run' or any peer")
       ->required();
+  declare_plan_options(*command, options->participation.plan);
   declare_participation(*command, options->participation);
   declare_what_the_run_has(*command);
   command->footer(

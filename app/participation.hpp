@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "app/averaging_check.hpp"
+#include "app/plan_options.hpp"
 #include "app/training.hpp"
 #include "moshpit/moshpit.hpp"
 
@@ -16,6 +17,7 @@ struct ParticipationOptions {
   PeerOptions peer;
   TrainingOptions training;
   RunSettings settings;  // of whoever starts the run; of others, what they take for granted
+  PlanOptions plan;      // likewise
   AveragingCheckOptions check;
   std::string page;  // empty: none
   bool json = false;

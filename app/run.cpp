@@ -1,11 +1,8 @@
 // moshpit run: starts a run and is its first member.
 #include "app/run.hpp"
 
-#include <chrono>
-#include <cmath>
 #include <filesystem>
 #include <fmt/format.h>
-#include <limits>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -13,14 +10,12 @@
 #include <system_error>
 #include <utility>
 
-#include "app/codec_option.hpp"
 #include "app/commands.hpp"
 #include "app/folder_lock.hpp"
 #include "app/idle_options.hpp"
 #include "app/join.hpp"
 #include "app/layers.hpp"
 #include "app/mode_option.hpp"
-#include "app/number_range.hpp"
 #include "app/run_length.hpp"
 #include "app/training_files.hpp"
 #include "app/way_back.hpp"
@@ -35,14 +30,6 @@ constexpr const char* old_ones_go =
 // Whom a run is made for where nobody says it.
 constexpr std::uint32_t usual_company = 8;
 constexpr int most_peers = 1'000'000;  // for whom anybody may ask
-
-// Where nobody says how many local steps go on beside an averaging step. By time a quick device
-// makes any number of them, and would stand still after a few.
-std::uint32_t usual_overlap(const RunPlan& plan) {
-  if (plan.mode != TrainingMode::moshpit_sgd) return plan.overlap;
-  const bool by_time = plan.period_time > Duration{0};
-  return by_time ? std::numeric_limits<std::uint32_t>::max() : plan.period;
-}
 
 // No failure: whoever starts again whatever ended is done. What it was to save is written now if it
 // is not there.
@@ -117,7 +104,7 @@ int start_averaging_check(const RunOptions& options, const Output& output,
   const auto grid = first_grid(options);
   if (!grid) return output.fail(grid.error());
   RunPlan plan = averaging_check_plan(*grid);
-  plan.codec = options.codec;
+  plan.codec = options.participation.plan.codec;
   plan.members_to_begin = options.wait_for;
   auto peer = Peer::start_run(plan, options.participation.peer);
   if (!peer) return output.fail(peer.error());
@@ -204,58 +191,6 @@ int start_run(RunOptions options) {
   return start_training(options, std::nullopt, output, interrupt);
 }
 
-// CLI11 keeps what the options are bound to.
-void declare_training(CLI::App& command, RunOptions& options) {
-  declare_mode(command, options.mode);
-  command
-      .add_option(
-          "--rounds", options.rounds,
-          "Rounds of an averaging step; without it, one for each dimension of the grid. More "
-          "bring peers closer together on a grid with holes (see simulate advise)")
-      ->check(CLI::Range(1u, rounds_limit));
-  command.add_option("--period", options.period, "Local steps between averaging steps")
-      ->capture_default_str()
-      ->check(CLI::Range(1, 1'000'000));
-  command
-      .add_option("--period-seconds", options.period_seconds,
-                  "Time between averaging steps instead, so that slow devices make fewer steps")
-      ->check(number_from(0.0, 1e6));
-  command
-      .add_option(
-          "--overlap", options.overlap,
-          "Local steps that go on beside an averaging step; without it, as many as the period, "
-          "with --period-seconds any number, and in collective runs (where a --micro-batch counts "
-          "as one) and outer ones none")
-      ->check(CLI::Range(0, 1'000'000));
-  command
-      .add_option(
-          "--slow-momentum", options.slow_momentum,
-          "Moshpit SGD: makes up for part of what long periods and overlap cost. So much of what "
-          "the mean moved by goes on top of the average, whenever all dimensions of the grid have "
-          "had their turn; with .5 take half the --rate")
-      ->capture_default_str()
-      ->check(number_from(0.0, 0.999));
-  command
-      .add_option("--target-batch", options.target_batch,
-                  "Collective: examples of all peers together in a step")
-      ->capture_default_str()
-      ->check(CLI::PositiveNumber);
-  command
-      .add_option("--state-every", options.state_every,
-                  "Collective and outer: the state itself is averaged every so many steps")
-      ->capture_default_str()
-      ->check(CLI::Range(2, 1'000'000));
-  declare_state_codec(command, options.state_codec);
-  command.add_option("--outer-rate", options.outer_rate, "Learning rate of the outer optimizer")
-      ->capture_default_str()
-      ->check(CLI::PositiveNumber);
-  command
-      .add_option("--outer-momentum", options.outer_momentum,
-                  "Its Nesterov momentum; with Adam and periods of 500, as in DiLoCo, .9")
-      ->capture_default_str()
-      ->check(number_from(0.0, 0.999));
-}
-
 }  // namespace
 
 Result<Grid> first_grid(const RunOptions& options) {
@@ -265,24 +200,13 @@ Result<Grid> first_grid(const RunOptions& options) {
 }
 
 RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& learner) {
-  RunPlan plan = plan_for(learner.trained(options.mode), options.mode);
+  const PlanOptions& chosen = options.participation.plan;
+  RunPlan plan = with_options(plan_for(learner.trained(chosen.mode), chosen.mode), chosen);
   plan.grid = grid;
   if (options.grid.empty()) plan.largest_group = options.group;
-  plan.rounds = options.rounds;
-  plan.codec = options.codec;
-  plan.state_codec = options.state_codec;
   plan.model = learner.name();
   plan.settings = to_text(options.participation.settings);
-  plan.period = options.period;
-  plan.period_time = std::chrono::milliseconds(std::llround(1000 * options.period_seconds));
-  plan.overlap = options.overlap.value_or(usual_overlap(plan));
-  plan.slow_momentum = options.slow_momentum;
-  plan.target_batch = options.target_batch;
-  plan.state_every = options.state_every;
-  plan.outer_rate = options.outer_rate;
-  plan.outer_momentum = options.outer_momentum;
   plan.steps = steps_for(plan, options.steps);
-  plan.seed = options.seed;
   return plan;
 }
 
@@ -311,10 +235,7 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
                   "--period-seconds so many periods")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
-  declare_training(command, options);
-  command.add_option("--seed", options.seed, "Of the first parameters and the shards")
-      ->capture_default_str();
-  declare_codec(command, options.codec);
+  declare_plan_options(command, options.participation.plan);
   command.add_option("--resume", options.resume,
                      "Go on from the newest checkpoint in this folder, with its plan; others join "
                      "as ever. Without --checkpoints its own go there too, and only the newest "

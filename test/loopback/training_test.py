@@ -458,6 +458,20 @@ class Settings(ProgramTest):
         invite = self.member("run", file).next("member")["invite"]
         self.member("join", invite, file).next("member")
 
+    def test_a_file_for_another_plan_is_refused(self):
+        plan = ('mode = "outer"\nrounds = 2\nseed = 7\ncodec = "bf16"\noverlap = 3\nperiod = 8\n'
+                'period-seconds = 0.3\nstate-every = 5\nstate-codec = "bf16"\nouter-rate = 0.3\n'
+                'outer-momentum = 0.1\n')
+        file = self.file(plan + "hidden = 4\nsteps = 1000000000\n")
+        invite = self.member("run", file).next("member")["invite"]
+        # An outer run has no use for a batch of all.
+        self.member("join", invite, file, "--target-batch", "5").next("member")
+        other = self.file(plan.replace("bf16", "fp32").replace("0.3", "0.5"))
+        self.refused(run("join", invite, other, MOSHPIT_MODE="collective"),
+                     "mode is outer and not collective, codec is bf16 and not fp32, "
+                     "period-seconds is 0.3 and not 0.5, state-codec is bf16 and not fp32, "
+                     "outer-rate is 0.3 and not 0.5:")
+
     def test_wrong_settings(self):
         self.refused(run("run", "--rate", "-1"), "rate")
         self.refused(run("run", "--optimizer", "sgdd"), "sgd")
