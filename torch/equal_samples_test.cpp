@@ -1,6 +1,7 @@
 // Collective batches and the outer optimizer over the whole protocol in the simulated world, with
 // the optimizers of LibTorch, against one process that trains on the same samples.
 #include <algorithm>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <limits>
 #include <map>
@@ -208,6 +209,8 @@ TEST_P(EqualSamples, TheLossIsThatOfOneProcess) {
   EXPECT_GE(updates, steps * 9 / 10);
   EXPECT_EQ(studies.front()->updates, updates);
   EXPECT_LT(one.loss(), before / 2);
+  fmt::print("loss {:.5f}, of one process {:.5f}\n", studies.front()->perceptron.loss(),
+             one.loss());
   for (const auto& study : studies) {
     EXPECT_NEAR(study->perceptron.loss() / one.loss(), 1, 1e-3);
   }
@@ -248,6 +251,7 @@ TEST(OuterOptimizerAtEqualSamples, TheLossIsNotAboveThatOfOneProcess) {
     best = std::min(best, loss_of_one({"adam", rate}, studies));
   }
   EXPECT_LT(best, 0.5) << "it was 2.3 in the beginning";
+  fmt::print("loss {:.5f}, of one process {:.5f}\n", studies.front()->perceptron.loss(), best);
   for (const auto& study : studies) {
     EXPECT_LT(study->perceptron.loss(), 1.01 * best);
   }

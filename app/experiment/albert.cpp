@@ -6,12 +6,10 @@
 
 #include "app/experiment/albert_report.hpp"
 #include "app/experiment/albert_runs.hpp"
+#include "app/experiment/data_fingerprint.hpp"
 #include "app/learners.hpp"
 #include "app/picture_file.hpp"
-#include "base/hash.hpp"
-#include "data/text.hpp"
 #include "experiment/training/cluster.hpp"
-#include "moshpit/ids.hpp"
 
 namespace moshpit {
 namespace {
@@ -55,17 +53,6 @@ AlbertScale scale_of(const AlbertExperiment& options) {
   return scale;
 }
 
-Result<std::string> fingerprint(const std::string& path) {
-  const auto text = read_text(path);
-  if (!text) return text.error();
-  Hasher hasher;
-  for (const Document& document : *text) {
-    for (const std::string& sentence : document) hasher.add(as_bytes(sentence));
-  }
-  hasher.add(as_bytes(devices_text()));
-  return RunId{hasher.digest()}.brief();
-}
-
 std::string describe(const AlbertScale& scale) {
   const AlbertChoice& model = scale.model;
   return fmt::format("ALBERT {}x{} of {}, {} pieces, {} tokens, batch {}, {} steps", model.hidden,
@@ -94,7 +81,7 @@ int run_albert_experiment(const AlbertExperiment& options, const Output& output,
   if (!has_torch()) return output.fail(become_torch_program());
   const auto fleet = read_fleet(devices_text());
   if (!fleet) return output.fail(fleet.error());
-  const auto text = fingerprint(options.data);
+  const auto text = fingerprint_of_text(options.data);
   if (!text) return output.fail(text.error());
   auto kept = KeyedLines::open(options.results);
   if (!kept) return output.fail(kept.error());

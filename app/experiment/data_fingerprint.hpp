@@ -6,6 +6,7 @@
 
 #include "base/hash.hpp"
 #include "data/dataset.hpp"
+#include "data/text.hpp"
 #include "moshpit/ids.hpp"
 
 namespace moshpit {
@@ -17,6 +18,17 @@ inline std::string fingerprint(const Dataset& dataset) {
   for (const Examples* examples : {&dataset.train, &dataset.test}) {
     hasher.add(std::as_bytes(std::span(examples->images)));
     hasher.add(std::as_bytes(std::span(examples->labels)));
+  }
+  return RunId{hasher.digest()}.brief();
+}
+
+// Of a file or a folder. Errors: those of read_text().
+inline Result<std::string> fingerprint_of_text(const std::string& path) {
+  const auto text = read_text(path);
+  if (!text) return text.error();
+  Hasher hasher;
+  for (const Document& document : *text) {
+    for (const std::string& sentence : document) hasher.add(as_bytes(sentence));
   }
   return RunId{hasher.digest()}.brief();
 }

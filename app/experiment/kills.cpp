@@ -1,13 +1,36 @@
 #include "app/experiment/kills.hpp"
 
+#include <array>
 #include <cmath>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "app/simulate/progress_bar.hpp"
+#include "app/simulate/side_by_side.hpp"
 #include "data/digits.hpp"
 #include "data/read.hpp"
 
 namespace moshpit {
+namespace {
+
+// Side by side. Nothing if it is interrupted.
+std::optional<std::vector<SurvivalOutcome>> calm_and_hunted(const SurvivalPlan& plan,
+                                                            const Dataset& data,
+                                                            const Interrupt& interrupt) {
+  constexpr std::uint64_t percents_of_one = 100;
+  std::array plans{plan, plan};
+  plans.front().kills = 0;
+  ProgressBar bar("both runs", percents_of_one * plans.size());
+  return side_by_side<SurvivalOutcome>(plans.size(), plans.size(), interrupt, [&](std::size_t i) {
+    std::uint64_t shown = 0;
+    return run_survival(plans[i], data, [&](double share) {
+      for (; shown < static_cast<std::uint64_t>(share * percents_of_one); ++shown) bar.advance();
+      return !interrupt.requested();
+    });
+  });
+}
+
+}  // namespace
 
 int run_kills_experiment(const KillsExperiment& options, const Output& output,
                          const Interrupt& interrupt) {
@@ -18,22 +41,22 @@ int run_kills_experiment(const KillsExperiment& options, const Output& output,
     return output.fail(Error(ErrorCode::invalid_argument,
                              "There are more peers than examples: take fewer, or other data."));
   }
-  SurvivalPlan calm = options.plan;
-  calm.kills = 0;
-  const auto go_on = [&](double) { return !interrupt.requested(); };
-  output.say("without kills ...");
-  const SurvivalOutcome without = run_survival(calm, *data, go_on);
-  if (interrupt.requested()) return Interrupt::exit_code;
-  output.say(fmt::format("  test loss {:.4f} in the last twentieth of {} samples; with kills ...",
-                         without.last_loss, without.samples));
-  const SurvivalOutcome with = run_survival(options.plan, *data, go_on);
-  if (interrupt.requested()) return Interrupt::exit_code;
+  output.say(fmt::format("{} peers, left alone and with {} kills:", options.plan.peers,
+                         options.plan.kills));
+  const auto both = calm_and_hunted(options.plan, *data, interrupt);
+  if (!both) return Interrupt::exit_code;
+  const SurvivalOutcome& without = both->front();
+  const SurvivalOutcome& with = both->back();
+  output.say(fmt::format(
+      "  test loss {:.4f} in the last twentieth of {} samples, and {:.4f} a quarter of them before",
+      without.last_loss, without.samples, without.earlier_loss));
   const double ratio = with.last_loss / without.last_loss;
   output.event({{"event", "report"},
                 {"peers", options.plan.peers},
                 {"kills", with.kills},
                 {"samples", with.samples},
                 {"loss_without", without.last_loss},
+                {"earlier_loss_without", without.earlier_loss},
                 {"loss_with", with.last_loss},
                 {"ratio", ratio},
                 {"averaging_steps_without", without.averaging_steps},

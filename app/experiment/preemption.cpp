@@ -108,6 +108,7 @@ nlohmann::json report(const PreemptionExperiment& options, const PreemptionOutco
           {"model", options.plan.settings.model},
           {"peers", options.peers},
           {"quick", options.quick},
+          {"runs_kept", (swarm.was_kept ? 1 : 0) + (one.was_kept ? 1 : 0)},
           {"loss_one_process", one.loss()},
           {"loss_swarm", swarm.loss()},
           {"difference", swarm.loss() / one.loss() - 1},
@@ -137,6 +138,7 @@ Result<PreemptionOutcome> find_or_run(const PreemptionPlan& plan, PreemptionStor
   if (auto found = store.find(plan)) {
     output.say(
         "  this run was kept from before; with another folder for --results it is made anew");
+    found->was_kept = true;
     return *std::move(found);
   }
   auto outcome = PreemptionRun(plan, output, interrupt).run();
@@ -152,7 +154,7 @@ int run_preemption_experiment(PreemptionExperiment options, const Output& output
   // What is kept belongs to the program that trains.
   if (needs_torch(plan.settings) && !has_torch()) return output.fail(become_torch_program());
   if (const auto good = check_picture_file(options.plot); !good) return output.fail(good.error());
-  auto store = PreemptionStore::open(options.results, plan.data);
+  auto store = PreemptionStore::open(options.results, plan);
   if (!store) return output.fail(store.error());
   give_each_one_thread();
   plan.devices = devices(options.peers);

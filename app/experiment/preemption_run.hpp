@@ -50,6 +50,7 @@ struct PreemptionOutcome {
   std::uint64_t rejoins = 0;
   std::uint64_t failures = 0;  // processes that ended by themselves before the run was over
   double seconds = 0;          // from the first process to the last one's end
+  bool was_kept = false;       // from an earlier call, and not made now
 
   double loss() const;  // mean of losses
 };

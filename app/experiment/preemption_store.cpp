@@ -2,10 +2,9 @@
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include <set>
 
-#include "base/hash.hpp"
-#include "moshpit/ids.hpp"
+#include "app/experiment/data_fingerprint.hpp"
+#include "data/read.hpp"
 
 namespace moshpit {
 
@@ -17,44 +16,23 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PreemptionOutcome, curve, counts, losses, kil
 
 namespace {
 
-// In the order of their names. std::filesystem throws where something cannot be looked at.
-std::set<std::filesystem::path> files_of(const std::filesystem::path& data) {
-  if (data.empty()) return {};
-  if (!std::filesystem::is_directory(data)) return {data};
-  std::set<std::filesystem::path> files;
-  const auto options = std::filesystem::directory_options::follow_directory_symlink |
-                       std::filesystem::directory_options::skip_permission_denied;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(data, options)) {
-    if (entry.is_regular_file()) files.insert(entry.path());
-  }
-  return files;
-}
-
-Result<std::string> looks_of(const std::filesystem::path& data) {
-  try {
-    Hasher hasher;
-    for (const auto& file : files_of(data)) {
-      const auto changed = std::filesystem::last_write_time(file).time_since_epoch().count();
-      hasher.add(as_bytes(fmt::format("{} {} {}\n", file.lexically_relative(data).string(),
-                                      std::filesystem::file_size(file), changed)));
-    }
-    return RunId{hasher.digest()}.brief();
-  } catch (const std::filesystem::filesystem_error& trouble) {
-    return Error(ErrorCode::io,
-                 fmt::format("'{}' cannot be read ({}): name a file or a folder with --data",
-                             data.string(), trouble.code().message()));
-  }
+Result<std::string> fingerprint_of_data(const PreemptionPlan& plan) {
+  if (plan.data.empty()) return std::string("drawn");
+  if (plan.settings.model.starts_with("albert")) return fingerprint_of_text(plan.data);
+  const auto images = read_dataset(plan.data);
+  if (!images) return images.error();
+  return fingerprint(*images);
 }
 
 }  // namespace
 
 Result<PreemptionStore> PreemptionStore::open(const std::filesystem::path& folder,
-                                              const std::filesystem::path& data) {
-  auto looks = looks_of(data);
-  if (!looks) return looks.error();
+                                              const PreemptionPlan& plan) {
+  auto data = fingerprint_of_data(plan);
+  if (!data) return data.error();
   auto lines = KeyedLines::open(folder);
   if (!lines) return lines.error();
-  return PreemptionStore(*std::move(lines), *std::move(looks));
+  return PreemptionStore(*std::move(lines), *std::move(data));
 }
 
 std::optional<PreemptionOutcome> PreemptionStore::find(const PreemptionPlan& plan) const {

@@ -14,11 +14,9 @@ namespace moshpit {
 
 class PreemptionStore {
  public:
-  // For runs on `data`, a file or a folder, as it is now; empty: drawn digits. Data count as others
-  // where a file has another name, length or time of change: ImageNet is too large to be read for
-  // that. Errors: io.
+  // For runs on the data of this plan, as they are now. Errors: those of reading them; io.
   static Result<PreemptionStore> open(const std::filesystem::path& folder,
-                                      const std::filesystem::path& data);
+                                      const PreemptionPlan& plan);
 
   std::optional<PreemptionOutcome> find(const PreemptionPlan& plan) const;
   void add(const PreemptionPlan& plan, const PreemptionOutcome& outcome);
@@ -30,7 +28,7 @@ class PreemptionStore {
   std::string key_of(const PreemptionPlan& plan) const;
 
   KeyedLines lines_;
-  std::string data_;  // a digest of what its files look like
+  std::string data_;  // their fingerprint
 };
 
 }  // namespace moshpit

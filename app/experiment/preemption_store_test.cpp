@@ -15,8 +15,8 @@ namespace fs = std::filesystem;
 class KeptPreemption : public testing::Test {
  protected:
   KeptPreemption() {
-    fs::create_directories(text.parent_path());
-    std::ofstream(text) << "words";
+    write_text("Peers meet.");
+    plan.data = folder.string();
     plan.devices = {{0.5, 8, "2M/4M"}, {0.25, 4, ""}};
     PreemptionOutcome outcome;
     outcome.curve = {{64, 1.5, 7.25}};
@@ -26,13 +26,14 @@ class KeptPreemption : public testing::Test {
     opened().add(plan, outcome);
   }
 
-  PreemptionStore opened() const {
-    return PreemptionStore::open(folder / "results", folder / "data").value();
+  void write_text(const char* first) const {
+    std::ofstream(folder / "one.txt") << first << " They average. They part.\n";
   }
+  // Among the data, as with `--data .`
+  PreemptionStore opened() const { return PreemptionStore::open(folder / "results", plan).value(); }
 
   const TemporaryFolder temporary{"moshpit-kept"};
   const fs::path folder = temporary.path().value();
-  const fs::path text = folder / "data" / "books" / "one.txt";
   PreemptionPlan plan;
 };
 
@@ -65,15 +66,11 @@ TEST_F(KeptPreemption, IsNotFoundForAnotherPlan) {
   }
 }
 
-TEST_F(KeptPreemption, IsNotFoundWhenAFileOfTheDataHasChanged) {
-  const auto written = fs::last_write_time(text);
-  fs::last_write_time(text, written + std::chrono::seconds(1));
+TEST_F(KeptPreemption, IsNotFoundForAnotherText) {
+  write_text("Peers wait.");
   EXPECT_FALSE(opened().find(plan));
-  fs::last_write_time(text, written);
+  write_text("Peers meet.");
   EXPECT_TRUE(opened().find(plan));
-  std::ofstream(text) << "other words";
-  fs::last_write_time(text, written);
-  EXPECT_FALSE(opened().find(plan));
 }
 
 }  // namespace

@@ -79,6 +79,17 @@ bool has(const SpeedOutcome& at_speed, IsOfKind is_of_kind) {
   });
 }
 
+// The target is set on the homogeneous cluster; on another one AR-SGD trains larger batches.
+std::string where_it_ends(const MethodOutcome& moshpit, const StudyOutcome& outcome) {
+  std::string text = fmt::format("It ends {:+.2f} points from the AR-SGD that sets the target",
+                                 100 * (moshpit.final_accuracy - outcome.all_reduce_accuracy));
+  if (const MethodOutcome* here = outcome.speeds.front().find(Method::all_reduce)) {
+    text += fmt::format(", and {:+.2f} from that of this table",
+                        100 * (moshpit.final_accuracy - here->final_accuracy));
+  }
+  return text + ".\n";
+}
+
 // With the best of each kind, and with those that the paper compares with: SGP, and an AR-SGD that
 // does not overlap.
 std::string comparisons(const StudyOutcome& outcome) {
@@ -100,8 +111,7 @@ std::string comparisons(const StudyOutcome& outcome) {
     const bool is_new = std::find(others.begin(), other, *other) == other;
     if (*other && is_new) text += comparison(at_speed, **other);
   }
-  return text + fmt::format("It ends {:+.2f} points from the AR-SGD that sets the target.\n",
-                            100 * (moshpit->final_accuracy - outcome.all_reduce_accuracy));
+  return text + where_it_ends(*moshpit, outcome);
 }
 
 std::string ratio(std::optional<double> value) {

@@ -18,6 +18,7 @@ using namespace std::chrono_literals;
 constexpr Duration new_one_comes_after = 2s;
 constexpr Duration coming_takes = 300s;
 constexpr double last_share = 0.05;
+constexpr double earlier = 0.25;  // of the run
 constexpr float momentum = 0.9f;
 
 // A newcomer that has no state of the run yet does not count as one of its peers.
@@ -48,11 +49,22 @@ class Survival {
     sim::Trainee* trainee = nullptr;  // null while there is none
   };
 
+  // At the test loss of one peer after the other: what is asked for is that of any of them.
+  struct Looks {
+    std::size_t made = 0;
+    std::vector<double> losses;  // that they found
+
+    double mean() const {
+      return std::accumulate(losses.begin(), losses.end(), 0.0) /
+             static_cast<double>(losses.size());
+    }
+  };
+
   RunPlan run_plan();
   void gather_everybody();
   void start(std::size_t index, bool late);
   void kill_one();
-  void look_at_one();
+  void look_at_one(Looks& looks) const;
   std::uint64_t samples_wanted() const { return plan_.peers * plan_.batches * plan_.batch; }
   double share() const {
     return static_cast<double>(samples_) / static_cast<double>(samples_wanted());
@@ -67,8 +79,6 @@ class Survival {
   sim::World world_;
   std::uint64_t lives_ = 0;
   std::uint64_t kills_ = 0;
-  std::size_t looks_ = 0;
-  std::vector<double> losses_;  // that they found
 };
 
 RunPlan Survival::run_plan() {
@@ -125,10 +135,9 @@ void Survival::kill_one() {
   });
 }
 
-// One peer after the other: what is asked for is the loss of any of them.
-void Survival::look_at_one() {
-  const Peer& peer = peers_[looks_++ % plan_.peers];
-  if (knows_the_run(peer.trainee)) losses_.push_back(peer.study->test().loss);
+void Survival::look_at_one(Looks& looks) const {
+  const Peer& peer = peers_[looks.made++ % plan_.peers];
+  if (knows_the_run(peer.trainee)) looks.losses.push_back(peer.study->test().loss);
 }
 
 SurvivalOutcome Survival::run(const std::function<bool(double)>& done) {
@@ -138,17 +147,20 @@ SurvivalOutcome Survival::run(const std::function<bool(double)>& done) {
                                           : plan_.batch_takes * static_cast<int>(plan_.batches) /
                                                 static_cast<int>(plan_.kills);
   Time next_kill = began + pause;
+  Looks at_the_end;
+  Looks before;
   while (share() < 1 && done(share())) {
     const Time until = std::min(next_kill, world_.now() + plan_.batch_takes);
     world_.run_until(until);
-    if (share() >= 1 - last_share) look_at_one();
+    if (share() >= 1 - last_share) look_at_one(at_the_end);
+    if (share() + earlier >= 1 - last_share && share() + earlier < 1) look_at_one(before);
     if (world_.now() < next_kill) continue;
     if (kills_ < plan_.kills) kill_one();
     next_kill += pause;
   }
   SurvivalOutcome outcome;
-  const double sum = std::accumulate(losses_.begin(), losses_.end(), 0.0);
-  outcome.last_loss = sum / static_cast<double>(losses_.size());
+  outcome.last_loss = at_the_end.mean();
+  outcome.earlier_loss = before.mean();
   outcome.samples = std::min(samples_, samples_wanted());
   outcome.kills = kills_;
   for (const Peer& peer : peers_) {

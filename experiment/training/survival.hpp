@@ -31,6 +31,7 @@ struct SurvivalOutcome {
   // On the test data, mean over the peers and the last twentieth of the run; no number if none of
   // them had the run's state then.
   double last_loss = 0;
+  double earlier_loss = 0;  // the same a quarter of the run before: does it still fall?
   std::uint64_t samples = 0;
   std::uint64_t kills = 0;
   std::uint64_t averaging_steps = 0;  // that the run has begun

@@ -275,6 +275,7 @@ TEST(Trainee, WhoJoinsLateTrainsAtOnceAndCountsWithinTwoSteps) {
       const std::uint64_t steps = course.steps_of_work(at_coming, late.training().steps_begun());
       fmt::print("mode {}: trains after {:.2f} s, counts after {} steps\n", static_cast<int>(mode),
                  seconds(until_first_batch), steps);
+      EXPECT_LT(until_first_batch, 2s) << "a step takes 4 s or so";
       EXPECT_LE(steps, 2u);
     }
   }
