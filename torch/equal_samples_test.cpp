@@ -59,6 +59,12 @@ class Perceptron {
     std::iota(all.begin(), all.end(), 0u);
     return loss_of(all).item<double>();
   }
+  // The largest of any parameter.
+  double distance_to(const Perceptron& other) const {
+    using torch::nn::utils::parameters_to_vector;
+    const auto theirs = parameters_to_vector(other.network_->parameters());
+    return (parameters_to_vector(network_->parameters()) - theirs).abs().max().item<double>();
+  }
 
  private:
   static std::int64_t pixels() { return static_cast<std::int64_t>(digits().pixels()); }
@@ -214,6 +220,13 @@ TEST_P(EqualSamples, TheLossIsThatOfOneProcess) {
   for (const auto& study : studies) {
     EXPECT_NEAR(study->perceptron.loss() / one.loss(), 1, 1e-3);
   }
+  // Adam and LAMB divide by what may be nearly nothing, and make much of a rounding.
+  if (std::string_view(GetParam().optimizer) != "sgd") return;
+  double farthest = 0;
+  for (const auto& study : studies)
+    farthest = std::max(farthest, one.distance_to(study->perceptron));
+  fmt::print("parameters {:.1e} off one process after {} steps\n", farthest, updates);
+  EXPECT_LE(farthest, 1e-5);
 }
 
 // Rates at which each trains steadily. With Adam at .01 the loss jumps, and rounding, which differs
