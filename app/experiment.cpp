@@ -65,7 +65,7 @@ void declare_resnet(CLI::App& experiment, int& exit_code) {
       ->check(number_from(0.01, 10'000.0));
   command->add_option("--data", options->data,
                       "Folder with a data set in IDX format; digits are drawn without it");
-  command->add_flag("--quick", options->quick, "In at most 20 minutes of two processors");
+  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
   command->add_option("--seeds", options->seeds, "Runs of each method as it is compared")
       ->check(whole_number())
       ->check(CLI::Range(1, 100))
@@ -85,7 +85,7 @@ void declare_albert(CLI::App& experiment, int& exit_code) {
   CLI::App* command = experiment.add_subcommand(
       "albert", "A small ALBERT on 66 unequal peers that come and go, and on one fast machine");
   command->add_option("--data", options->data, "File or folder of text")->required();
-  command->add_flag("--quick", options->quick, "In at most 20 minutes of two processors");
+  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
   command
       ->add_option("--steps", options->steps,
                    "Of the optimizer; without it, 40 with --quick and else 500")
@@ -149,7 +149,7 @@ void declare_preemption(CLI::App& experiment, int& exit_code) {
       ->check(number_from(0.0, 1e6))
       ->capture_default_str();
   command->add_option("--seed", plan.seed, "Of everything that is drawn")->capture_default_str();
-  command->add_flag("--quick", options->quick, "In at most 20 minutes of two processors");
+  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
   declare_results(*command, options->results);
   command->add_option("--plot", options->plot, "Draw the losses into this SVG file");
   command->footer(
@@ -199,7 +199,7 @@ void declare_federated(CLI::App& experiment, int& exit_code) {
       ->check(CLI::Range(1, 100))
       ->capture_default_str();
   command->add_option("--seed", plan.seed, "The first of them")->capture_default_str();
-  command->add_flag("--quick", options->quick, "In at most 20 minutes of two processors");
+  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
   declare_results(*command, options->results);
   command->add_option("--plot", options->plot, "Draw accuracy against samples into this SVG file");
   command->footer(
