@@ -61,9 +61,13 @@ class Perceptron {
   }
   // The largest of any parameter.
   double distance_to(const Perceptron& other) const {
-    using torch::nn::utils::parameters_to_vector;
-    const auto theirs = parameters_to_vector(other.network_->parameters());
-    return (parameters_to_vector(network_->parameters()) - theirs).abs().max().item<double>();
+    const auto mine = network_->parameters();
+    const auto theirs = other.network_->parameters();
+    double largest = 0;
+    for (std::size_t i = 0; i < mine.size(); ++i) {
+      largest = std::max(largest, (mine[i] - theirs[i]).abs().max().item<double>());
+    }
+    return largest;
   }
 
  private:

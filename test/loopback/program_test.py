@@ -210,7 +210,7 @@ class WrongInput(ProgramTest):
         self.refused(run("run", "--place", "99", "--hidden", "4"), "99")
         self.refused(run("run", "--check-averaging", "--save", "/nowhere/vector"), "/nowhere")
         self.assertNotEqual(run("run", "--no-such-option").returncode, 0)
-        for words in (("--mode", "outer"), ("--wait-for", "2")):
+        for words in (("--grid", "4"), ("--wait-for", "2")):
             self.refused(run("join", "moshpit1:abc", *words), "whoever starts it")
 
     def test_wrong_experiments(self):

@@ -482,6 +482,7 @@ class Settings(ProgramTest):
         invite = self.member("run", *forever).next("member")["invite"]
         self.member("join", invite).next("member")
         self.refused(run("join", invite, "--hidden", "8"), "hidden is 4 and not 8")
+        self.refused(run("join", invite, "--mode", "outer"), "mode is moshpit-sgd and not outer")
 
 
 if __name__ == "__main__":
