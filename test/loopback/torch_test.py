@@ -20,7 +20,7 @@ from program_test import PATIENCE, ProgramTest, events, run, write_images
 NOUNS = ["peer", "group", "grid", "step", "vector", "mean", "key", "link", "round", "donor"]
 VERBS = ["meets", "leaves", "finds", "averages", "loses", "sends", "keeps", "asks", "follows"]
 PLACES = ["in the morning", "behind a wall", "on the way", "for a while", "without a word"]
-# The loss of 100 pieces and two orders is 5.3 by guessing, and about 4.1 after 40 steps.
+# The loss is 5.0 untrained, and about 4.1 after 40 steps.
 LEARNT_SOMETHING = 4.7
 
 
