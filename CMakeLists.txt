@@ -9,7 +9,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 # Whoever embeds the library gets the library, and asks for more.
 include(CMakeDependentOption)
-option(MOSHPIT_PROGRAM "Build the program, and with it the simulator and the experiments" ${PROJECT_IS_TOP_LEVEL})
+option(MOSHPIT_PROGRAM "Build the programs moshpit and moshpit-lab" ${PROJECT_IS_TOP_LEVEL})
 cmake_dependent_option(MOSHPIT_TESTS "Build the tests and the examples" ON MOSHPIT_PROGRAM OFF)
 option(MOSHPIT_TORCH "Build the adapter for LibTorch, and with the program its models, where LibTorch is found"
        ${PROJECT_IS_TOP_LEVEL})
@@ -17,6 +17,7 @@ option(MOSHPIT_PYTHON "Build the Python package where pybind11 and NumPy are fou
 set(MOSHPIT_SANITIZE "" CACHE STRING "Sanitizers to build with: 'address,undefined' or 'thread'")
 
 include(cmake/compiler.cmake)
+include(cmake/unity.cmake)
 include(cmake/floor.cmake)
 
 find_package(OpenSSL 3 REQUIRED)
@@ -39,7 +40,10 @@ moshpit_floor(directory LINKS moshpit_net)
 moshpit_floor(match LINKS moshpit_net)
 moshpit_floor(reduce LINKS moshpit_net moshpit_codec)
 moshpit_floor(average LINKS moshpit_directory moshpit_match moshpit_reduce)
-moshpit_floor(train LINKS moshpit_average)
+moshpit_floor(checkpoint LINKS moshpit_wire moshpit_codec)
+moshpit_floor(transfer LINKS moshpit_directory moshpit_codec)
+moshpit_floor(peer LINKS moshpit_average moshpit_transfer)
+moshpit_floor(train LINKS moshpit_peer moshpit_checkpoint)
 # What passes over a whole model while its training stands still.
 moshpit_vectorise(src/average/apply.cpp src/train/estimates.cpp src/train/outer_optimizer.cpp src/train/slow_momentum.cpp
                   src/train/step_effect.cpp src/train/weighted_mean.cpp)
@@ -49,22 +53,21 @@ add_library(moshpit::moshpit ALIAS moshpit)
 target_link_libraries(moshpit INTERFACE moshpit_train)
 target_compile_features(moshpit INTERFACE cxx_std_20)
 include(cmake/install.cmake)
-add_subdirectory(torch/adapter)
+add_subdirectory(src/torch)
 add_subdirectory(python)
 if(NOT MOSHPIT_PROGRAM)
   return()
 endif()
 
-# The simulator is part of the program (`moshpit simulate`), and the tests run in it.
+add_subdirectory(models/data)
+add_subdirectory(models/mlp)
+add_subdirectory(models/torch)
+add_subdirectory(app)
+
+# Only the lab and the tests link the simulator.
 add_subdirectory(sim)
+add_subdirectory(lab)
 if(MOSHPIT_TESTS)
   add_subdirectory(test)
-endif()
-add_subdirectory(data)
-add_subdirectory(model)
-add_subdirectory(torch)
-if(MOSHPIT_TESTS)
   add_subdirectory(examples)
 endif()
-add_subdirectory(experiment)
-add_subdirectory(app)

@@ -6,7 +6,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wno-maybe-uninitialized -Wno-restrict -Wno-array-bounds -Wno-stringop-overflow
                       -Wno-stringop-overread)
   # g++ 12 from -O2 on vectorises the move of a std::vector's pointers in a coroutine and loses them: what Task<> returns is then
-  # garbage (docs/decisions/005-no-vectoriser.md). Kernels that need SIMD say so themselves.
+  # garbage (docs/internals/data-path.md). Kernels that need SIMD say so themselves.
   add_compile_options(-fno-tree-vectorize -fno-tree-slp-vectorize)
 endif()
 

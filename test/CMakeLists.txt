@@ -104,6 +104,14 @@ if(MOSHPIT_SANITIZE)
   endforeach()
 endif()
 
+if(TARGET moshpit_program_torch)
+  add_test(NAME loopback_torch COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/loopback/torch_test.py
+           $<TARGET_FILE:moshpit_program>)
+  # Several processes share the machine.
+  set_tests_properties(loopback_torch PROPERTIES TIMEOUT 1200 RUN_SERIAL TRUE LABELS torch
+                       ENVIRONMENT "OMP_NUM_THREADS=1")
+endif()
+
 # The library in somebody else's project.
 if(NOT MOSHPIT_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_test(NAME embedding COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/embedding/embed ${CMAKE_BINARY_DIR}

@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "app/bench/member_processes.hpp"
 #include "app/demo/plan.hpp"
 #include "app/demo/scoreboard.hpp"
 #include "app/demo/screen.hpp"
-#include "app/demo/temporary_folder.hpp"
-#include "app/interrupt.hpp"
-#include "app/output.hpp"
+#include "app/system/interrupt.hpp"
+#include "app/system/member_processes.hpp"
+#include "app/system/output.hpp"
+#include "app/system/temporary_folder.hpp"
 
 namespace moshpit {
 

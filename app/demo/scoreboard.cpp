@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 
-#include "app/output.hpp"
+#include "app/system/output.hpp"
 
 namespace moshpit {
 namespace {

@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "app/output.hpp"
-#include "app/terminal.hpp"
+#include "app/system/output.hpp"
+#include "app/system/terminal.hpp"
 
 namespace moshpit {
 namespace {

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <cstring>
 
-#include "data/whole_file.hpp"
+#include "models/data/whole_file.hpp"
 
 namespace moshpit {
 

@@ -1,5 +1,5 @@
 // The live page: asks for the run once a second and draws it anew. What is drawn stands in
-// run.json (docs/json.md); text from the network is only ever set as text.
+// run.json (docs/reference/json.md); text from the network is only ever set as text.
 import { drawCurve } from "/curve.js";
 import { drawGroups } from "/groups.js";
 import { drawEvents, drawMembers } from "/lists.js";

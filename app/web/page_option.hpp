@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "app/output.hpp"
+#include "app/system/output.hpp"
 #include "app/web/live_page.hpp"
 
 namespace moshpit {

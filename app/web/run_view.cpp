@@ -5,7 +5,7 @@
 #include <cmath>
 #include <fmt/format.h>
 
-#include "app/mode_option.hpp"
+#include "app/options/mode_option.hpp"
 
 namespace moshpit {
 namespace {

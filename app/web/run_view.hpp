@@ -1,6 +1,6 @@
 // RunView: what somebody who watches a run has seen so far: who is there and how fast, how the loss
 // went, who came and who was lost. Pure: it is told what the members say of themselves, and when,
-// and says what the live page shows (docs/json.md, "The live page").
+// and says what the live page shows (docs/reference/json.md, "The live page").
 #pragma once
 
 #include <cstdint>

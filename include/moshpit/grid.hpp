@@ -18,7 +18,8 @@ namespace moshpit {
 inline constexpr std::uint32_t following_group_limit = 120;
 
 // The most peers that a group has, on a grid with this side. More than the side are in one only
-// where some of them accept no connections and would find no group elsewhere (docs/decisions/011).
+// where some of them accept no connections and would find no group elsewhere
+// (docs/internals/matchmaking.md).
 constexpr std::uint32_t most_in_group(std::uint32_t side) {
   return std::max(side, std::min(2 * side, following_group_limit));
 }
@@ -37,7 +38,8 @@ class Grid {
 
   // The grid on which so many peers average in the fewest rounds, in groups of at most
   // `largest_group`: as few dimensions as that allows, and then as few places as hold all of them
-  // (docs/decisions/007). Requires: peers >= 1, 2 <= largest_group <= 256, peers <= 2^31.
+  // (docs/internals/matchmaking.md). Requires: peers >= 1, 2 <= largest_group <= 256, peers <=
+  // 2^31.
   static Grid fitting(std::uint64_t peers, std::uint32_t largest_group);
 
   std::uint32_t side() const { return side_; }  // M: peers of a full group

@@ -9,8 +9,8 @@
 
 #include "average/averager.hpp"
 #include "loop/task_group.hpp"
+#include "peer/participant.hpp"
 #include "sim/world.hpp"
-#include "train/participant.hpp"
 
 namespace moshpit::sim {
 

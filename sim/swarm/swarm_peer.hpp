@@ -12,12 +12,12 @@
 
 #include "average/averager.hpp"
 #include "loop/task_group.hpp"
+#include "peer/participant.hpp"
 #include "sim/swarm/findings.hpp"
 #include "sim/swarm/gate.hpp"
 #include "sim/swarm/repeating_transport.hpp"
 #include "sim/swarm/round_judge.hpp"
 #include "sim/world.hpp"
-#include "train/participant.hpp"
 
 namespace moshpit::sim {
 

@@ -9,9 +9,9 @@
 
 #include "loop/event.hpp"
 #include "loop/task_group.hpp"
+#include "peer/participant.hpp"
+#include "peer/progress_board.hpp"
 #include "sim/world.hpp"
-#include "train/participant.hpp"
-#include "train/progress_board.hpp"
 #include "train/training.hpp"
 
 namespace moshpit::sim {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/hash.hpp"
-#include "train/training_test_model.hpp"
+#include "test/support/training_test_model.hpp"
 
 namespace moshpit::sim {
 namespace {

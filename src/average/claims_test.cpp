@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "directory/test_directory.hpp"
-#include "directory/test_peer.hpp"
+#include "test/support/test_directory.hpp"
+#include "test/support/test_peer.hpp"
 
 namespace moshpit {
 namespace {

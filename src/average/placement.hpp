@@ -10,7 +10,7 @@
 // whatever order the claims become known. The order of its own is free: whoever was turned down
 // looks at the coming cells and leaves those that are full for the end, or the last newcomers would
 // have to send each other from cell to cell until one of them hits upon the last free place. Pure;
-// claims.hpp carries (docs/decisions/004, 011 and 020).
+// claims.hpp carries (docs/internals/matchmaking.md).
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <memory>
 
-#include "directory/test_peer.hpp"
+#include "test/support/test_peer.hpp"
 
 namespace moshpit {
 namespace {

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <gtest/gtest.h>
 
-#include "directory/test_peer.hpp"
+#include "test/support/test_peer.hpp"
 
 namespace moshpit {
 namespace {

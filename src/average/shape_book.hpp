@@ -1,5 +1,5 @@
 // ShapeBook: which grid is in force at which step of the run, and when to propose another one. Pure
-// (docs/decisions/007).
+// (docs/internals/matchmaking.md).
 //
 // In force at a step is the shape with the latest first step that is not after it; of two with the
 // same first step, the one that has places for more peers, because whoever proposed the other one

@@ -2,7 +2,7 @@
 // read the roll of it; where another grid would fit, they propose it for a step that lies ahead,
 // with a place for everybody on the roll. Proposals spread from peer to peer, and whoever meets
 // somebody that knows an older shape tells it. shape_book.hpp decides; roll.hpp counts
-// (docs/decisions/007). One thread: the loop's.
+// (docs/internals/matchmaking.md). One thread: the loop's.
 //
 // On a grid that stands it does nothing.
 #pragma once

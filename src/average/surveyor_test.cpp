@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "directory/test_peer.hpp"
+#include "test/support/test_peer.hpp"
 
 namespace moshpit {
 namespace {

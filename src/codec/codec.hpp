@@ -16,7 +16,7 @@
 namespace moshpit {
 
 // Elements that share a scale in int8, counted from a chunk's first one; pieces of a chunk begin at
-// multiples of it. docs/decisions/010-codecs.md says why so many.
+// multiples of it. docs/internals/data-path.md says why so many.
 inline constexpr std::size_t codec_block = 512;
 
 // Never overflows for a number of elements of 32 bits.

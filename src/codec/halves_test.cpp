@@ -4,7 +4,7 @@
 #include <cmath>
 #include <cstring>
 
-#include "codec/on_every_target.hpp"
+#include "test/support/on_every_target.hpp"
 
 namespace moshpit {
 namespace {

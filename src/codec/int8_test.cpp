@@ -2,7 +2,7 @@
 #include <bit>
 #include <cmath>
 
-#include "codec/on_every_target.hpp"
+#include "test/support/on_every_target.hpp"
 
 namespace moshpit {
 namespace {

@@ -20,7 +20,7 @@ namespace hn = hwy::HWY_NAMESPACE;
 
 // A processor foresees by itself what is read, up to the end of a page, and hardly what is written.
 // Asked for in time, a vector that no cache holds is written in three fifths of the time. Farther
-// ahead is no faster, and costs where the pages are fresh (docs/data-path.md).
+// ahead is no faster, and costs where the pages are fresh (docs/internals/data-path.md).
 constexpr std::size_t bytes_ahead = 1024;
 
 // There need not be any memory ahead.

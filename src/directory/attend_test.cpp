@@ -1,7 +1,7 @@
 // Standing under a key: with whom the record lies, how often it is renewed, and who finds it.
 #include <gtest/gtest.h>
 
-#include "directory/test_peer.hpp"
+#include "test/support/test_peer.hpp"
 #include "wire/envelope.hpp"
 
 namespace moshpit {

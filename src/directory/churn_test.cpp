@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <gtest/gtest.h>
 
-#include "directory/test_peer.hpp"
+#include "test/support/test_peer.hpp"
 
 namespace moshpit {
 namespace {

@@ -15,7 +15,7 @@ namespace moshpit {
 // Copies that are kept of a record, contacts in a bucket, contacts in an answer: Kademlia's k. A
 // third of 1,000 peers killed at once takes every copy of some records with it: with 8 copies 3 %
 // of such runs lose more than the 0.1 % that they may, with 10 it is 0.5 %, with 12 none of 400
-// (docs/decisions/001-own-directory.md). In a run of 13 peers everybody knows all.
+// (docs/internals/networking.md). In a run of 13 peers everybody knows all.
 inline constexpr std::size_t replication = 12;
 
 // Copies of a record that its publisher renews or lets go before it would be handed on: within a

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "directory/set_digest.hpp"
-#include "directory/test_peer.hpp"
+#include "test/support/test_peer.hpp"
 
 namespace moshpit {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "directory/test_directory.hpp"
 #include "loop/task_group.hpp"
+#include "test/support/test_directory.hpp"
 
 namespace moshpit {
 namespace {

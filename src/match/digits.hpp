@@ -4,8 +4,8 @@
 // the keys of the next round: the j-th of each group gets (oldest digit of the key + offset j) mod
 // M, with offsets that all groups of the round share. From old keys to new ones that is a bijection
 // for each j. So where every group has somebody who accepts connections, every next group has, too;
-// and there are never fewer such groups than in the round before (docs/decisions/011). The others
-// draw from the digits that are left.
+// and there are never fewer such groups than in the round before (docs/internals/matchmaking.md).
+// The others draw from the digits that are left.
 #pragma once
 
 #include <cstdint>

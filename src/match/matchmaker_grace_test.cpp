@@ -2,7 +2,7 @@
 // themselves and a grace for anybody else, and not for what will never come.
 #include <gtest/gtest.h>
 
-#include "match/matchmaker_test_world.hpp"
+#include "test/support/matchmaker_test_world.hpp"
 
 namespace moshpit {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "match/assemble.hpp"
 #include "match/matchmaker.hpp"
-#include "match/matchmaker_test_world.hpp"
+#include "test/support/matchmaker_test_world.hpp"
 
 namespace moshpit {
 namespace {

@@ -4,7 +4,7 @@
 #include <numeric>
 #include <span>
 
-#include "match/matchmaker_test_world.hpp"
+#include "test/support/matchmaker_test_world.hpp"
 
 namespace moshpit {
 namespace {

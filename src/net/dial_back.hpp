@@ -7,7 +7,7 @@
 // addresses.
 //
 // Whoever was not reached hears of others in its house who were not, and dials them when nobody is
-// left who accepts connections (docs/decisions/037).
+// left who accepts connections (docs/internals/networking.md).
 #pragma once
 
 #include <cstddef>

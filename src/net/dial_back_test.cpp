@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "net/network_test_swarm.hpp"
+#include "test/support/network_test_swarm.hpp"
 #include "wire/net_messages.hpp"
 
 namespace moshpit {

@@ -2,7 +2,7 @@
 // else.
 #include <gtest/gtest.h>
 
-#include "net/network_test_swarm.hpp"
+#include "test/support/network_test_swarm.hpp"
 #include "wire/envelope.hpp"
 #include "wire/net_messages.hpp"
 

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "net/network_test_swarm.hpp"
+#include "test/support/network_test_swarm.hpp"
 
 namespace moshpit {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/random.hpp"
-#include "net/tcp_test_stage.hpp"
+#include "test/support/tcp_test_stage.hpp"
 
 namespace moshpit {
 namespace {

@@ -17,8 +17,8 @@
 
 #include "net/listen_address.hpp"
 #include "net/tcp_listener.hpp"
-#include "net/tcp_test_stage.hpp"
 #include "net/tls.hpp"
+#include "test/support/tcp_test_stage.hpp"
 
 namespace moshpit {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "net/link_table.hpp"
-#include "reduce/round_world.hpp"
+#include "test/support/round_world.hpp"
 
 namespace moshpit {
 namespace {

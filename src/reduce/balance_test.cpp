@@ -2,8 +2,8 @@
 #include <cstdio>
 #include <gtest/gtest.h>
 
-#include "reduce/round_world.hpp"
 #include "reduce/shares.hpp"
+#include "test/support/round_world.hpp"
 
 namespace moshpit {
 namespace {

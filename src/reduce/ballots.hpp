@@ -1,6 +1,6 @@
 // Ballots: how the members of a round agree on its results when one of them is lost (the argument:
-// docs/take-over.md). Pure, and without time: whom to suspect and when to call a ballot is decided
-// elsewhere.
+// docs/internals/take-over.md). Pure, and without time: whom to suspect and when to call a ballot
+// is decided elsewhere.
 //
 // Each member has a view: who takes part. In ballot 0 it is everybody, and a chunk's author is its
 // owner. Who suspects a member calls a higher ballot of the others. They promise to accept nothing

@@ -1,5 +1,5 @@
 // Contribution: what one member brings to a round, its values with what a codec has rounded off
-// before, and what it owes afterwards (docs/codecs.md). Pure.
+// before, and what it owes afterwards (docs/reference/codecs.md). Pure.
 #pragma once
 
 #include <cstddef>

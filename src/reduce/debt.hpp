@@ -1,5 +1,5 @@
 // Debt: what a lossy codec has rounded off of this peer's contributions, and of means that it was
-// the author of, from one step to the next one of the same kind (docs/codecs.md). Pure.
+// the author of, from one step to the next one of the same kind (docs/reference/codecs.md). Pure.
 //
 // It is never more than one step has rounded off, and only changes hands: a step begins and ends
 // without a look at the vector, however long that is.

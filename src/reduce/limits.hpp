@@ -1,5 +1,5 @@
 // RoundLimits: how long one round waits for whom. Pure; fixed when the group was assembled
-// (docs/take-over.md, "Time").
+// (docs/internals/take-over.md, "Time").
 #pragma once
 
 #include <cstddef>

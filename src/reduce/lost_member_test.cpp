@@ -4,9 +4,9 @@
 #include <memory>
 #include <vector>
 
-#include "reduce/round_table.hpp"
-#include "reduce/round_world.hpp"
 #include "reduce/shares.hpp"
+#include "test/support/round_table.hpp"
+#include "test/support/round_world.hpp"
 
 namespace moshpit {
 namespace {

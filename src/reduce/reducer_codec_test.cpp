@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "reduce/chunk_values.hpp"
-#include "reduce/round_table.hpp"
+#include "test/support/round_table.hpp"
 #include "wire/reduce_messages.hpp"
 
 namespace moshpit {

@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "reduce/chunk_values.hpp"
-#include "reduce/round_table.hpp"
+#include "test/support/round_table.hpp"
 
 namespace moshpit {
 namespace {

@@ -2,7 +2,7 @@
 // do.
 #include <gtest/gtest.h>
 
-#include "reduce/round_table.hpp"
+#include "test/support/round_table.hpp"
 
 namespace moshpit {
 namespace {

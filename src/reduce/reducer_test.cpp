@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 #include <numeric>
 
-#include "reduce/round_table.hpp"
+#include "test/support/round_table.hpp"
 
 namespace moshpit {
 namespace {

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "reduce/round_world.hpp"
 #include "sim/swarm/wrapped_transport.hpp"
+#include "test/support/round_world.hpp"
 #include "wire/chunk.hpp"
 
 namespace moshpit {

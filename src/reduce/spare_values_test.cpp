@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/shared_draft.hpp"
-#include "reduce/round_world.hpp"
+#include "test/support/round_world.hpp"
 
 namespace moshpit {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/sanitized.hpp"
-#include "reduce/reducer_probe.hpp"
-#include "reduce/round_table.hpp"
+#include "test/support/reducer_probe.hpp"
+#include "test/support/round_table.hpp"
 
 namespace moshpit {
 namespace {

@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <gtest/gtest.h>
 
-#include "reduce/reducer_probe.hpp"
-#include "reduce/round_table.hpp"
+#include "test/support/reducer_probe.hpp"
+#include "test/support/round_table.hpp"
 
 namespace moshpit {
 namespace {

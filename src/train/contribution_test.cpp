@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 #include <vector>
 
-#include "train/training_test_trainee.hpp"
+#include "test/support/training_test_trainee.hpp"
 
 namespace moshpit {
 namespace {

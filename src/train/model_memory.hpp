@@ -1,8 +1,8 @@
 // Between the spans of a TrainedModel and the model's own memory, where that is elsewhere.
 #pragma once
 
+#include "codec/finite.hpp"
 #include "moshpit/trained_model.hpp"
-#include "train/finite.hpp"
 
 namespace moshpit {
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "train/training_test_trainee.hpp"
+#include "test/support/training_test_trainee.hpp"
 
 namespace moshpit {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "train/training_test_trainee.hpp"
+#include "test/support/training_test_trainee.hpp"
 
 namespace moshpit {
 namespace {

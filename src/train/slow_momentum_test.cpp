@@ -4,7 +4,7 @@
 #include <array>
 #include <gtest/gtest.h>
 
-#include "train/training_test_trainee.hpp"
+#include "test/support/training_test_trainee.hpp"
 
 namespace moshpit {
 namespace {

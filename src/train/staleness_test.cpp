@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "train/training_test_model.hpp"
+#include "test/support/training_test_model.hpp"
 
 namespace moshpit {
 namespace {

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "checkpoint/checkpoint_folder.hpp"
+#include "codec/finite.hpp"
 #include "loop/real_loop.hpp"
+#include "peer/progress_board.hpp"
 #include "train/absence.hpp"
-#include "train/checkpoint_folder.hpp"
-#include "train/finite.hpp"
-#include "train/progress_board.hpp"
 #include "train/step_effect.hpp"
 #include "train/training.hpp"
 
@@ -159,7 +159,7 @@ void Trainer::Work::take_up(Duration patience, std::optional<std::uint64_t> own_
 }
 
 // Whose download outlasts the run has a state of before its end, and the others have the last one.
-// While they still give two earlier ones, they do not offer that yet (train/donor.cpp).
+// While they still give two earlier ones, they do not offer that yet (transfer/donor.cpp).
 Result<RunState> Trainer::Work::download(Duration patience, const Values& own) {
   Result<RunState> state = download_once(patience, own);
   const std::uint64_t last = peer_.plan().steps;

@@ -7,8 +7,8 @@
 #include "base/assert.hpp"
 #include "base/chunks.hpp"
 #include "base/hash.hpp"
+#include "codec/finite.hpp"
 #include "train/estimates.hpp"
-#include "train/finite.hpp"
 #include "train/model_memory.hpp"
 #include "train/step_effect.hpp"
 
@@ -16,8 +16,9 @@ namespace moshpit {
 namespace {
 
 // On a full grid the first is exact, and in the others nothing travels, but for what a lossy codec
-// makes of groups in several dimensions. With holes each shrinks the spread (docs/averaging.md: by
-// (r-1)/(N-1) a round at best), and eight bring it below 1e-3 of what it was.
+// makes of groups in several dimensions. With holes each shrinks the spread
+// (docs/results/averaging.md: by (r-1)/(N-1) a round at best), and eight bring it below 1e-3 of
+// what it was.
 constexpr std::uint64_t closing_steps = 8;
 
 void replace_what_is_not_finite(std::span<float> values) {

@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-#include "train/training_test_trainee.hpp"
+#include "test/support/training_test_trainee.hpp"
 
 namespace moshpit {
 namespace {

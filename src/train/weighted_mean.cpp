@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.hpp"
-#include "train/finite.hpp"
+#include "codec/finite.hpp"
 
 namespace moshpit {
 

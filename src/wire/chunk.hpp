@@ -20,7 +20,7 @@ namespace moshpit {
 
 enum class ChunkKind : std::uint8_t { contribution = 1, result = 2 };
 
-// Which attempt of a round a chunk belongs to (docs/take-over.md).
+// Which attempt of a round a chunk belongs to (docs/internals/take-over.md).
 struct Ballot {
   std::uint32_t counter = 0;
   std::uint16_t member = 0;

@@ -1,5 +1,5 @@
 // What the members of a round say to each other beside its chunks: how they agree on the results
-// when one of them is lost (docs/take-over.md). Decoding believes no length it is told.
+// when one of them is lost (docs/internals/take-over.md). Decoding believes no length it is told.
 #pragma once
 
 #include <cstdint>

@@ -32,8 +32,8 @@ def vector(file):
 
 
 def documented_events():
-    """The members of each event of docs/json.md: what its lines name before the colon."""
-    page = pathlib.Path(__file__).resolve().parents[2] / "docs" / "json.md"
+    """The members of each event of docs/reference/json.md: what its lines name before the colon."""
+    page = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "json.md"
     lines = page.read_text().split("\n## ")[0]  # what follows is of another file
     sections = re.split(r"^### (\w+)$", lines, flags=re.MULTILINE)[1:]
     return {name: {word for line in re.findall(r"^- (.*?):", text, flags=re.MULTILINE)

@@ -1,7 +1,8 @@
 """Who may include whom (ARCHITECTURE.md, "Floors"), and files that nobody uses."""
 
 import re
-from pathlib import PurePosixPath
+
+from source import area_of_path
 
 LEVELS = {
     "base": 0,
@@ -12,36 +13,43 @@ LEVELS = {
     "directory": 3,
     "match": 3,
     "reduce": 3,
+    "checkpoint": 3,
+    "transfer": 4,
     "average": 4,
-    "train": 5,
+    "peer": 5,
+    "train": 6,
+    "torch": 7,
 }
+
+# The code of the two programs, as opposed to the libraries that they link.
+PROGRAMS = r"app/|lab/(main\.cpp|commands/|bench/|simulate/|experiment/runners/)"
 
 # Library headers and where they may stand. What is missing here may stand nowhere.
 LIBRARIES = [
     (r"asio([./].*|\.hpp)$", r"src/(loop|net)/.*\.cpp$"),
     (r"openssl/", r"src/(base|net)/.*\.cpp$"),
     (r"google/protobuf/", r"src/wire/"),
-    (r"fmt/", r"src/|sim/|data/|experiment/|torch/|app/"),
+    (r"fmt/", r"src/|sim/|models/|lab/|app/"),
     (r"hwy/", r"src/codec/.*\.cpp$"),
-    (r"Eigen/", r"model/"),
-    (r"torch/.*\.h$", r"torch/|include/moshpit/torch/|examples/.*torch"),
-    (r"sentencepiece_.*\.h$", r"torch/pieces/.*\.cpp$"),
-    (r"dlfcn\.h$", r"torch/.*\.cpp$"),
-    (r"(turbojpeg|png)\.h$", r"data/.*\.cpp$"),
-    (r"zlib\.h$", r"data/"),
+    (r"Eigen/", r"models/mlp/|lab/experiment/resnet/"),
+    (r"torch/.*\.h$", r"(src|models|include/moshpit)/torch/|examples/.*torch"),
+    (r"sentencepiece_.*\.h$", r"models/torch/pieces/.*\.cpp$"),
+    (r"dlfcn\.h$", r"models/torch/.*\.cpp$"),
+    (r"(turbojpeg|png)\.h$", r"models/data/.*\.cpp$"),
+    (r"zlib\.h$", r"models/data/"),
     (r"pybind11/", r"python/"),
-    (r"CLI/", r"app/"),
-    (r"nlohmann/", r"app/"),
+    (r"CLI/|nlohmann/", PROGRAMS),
     (r"httplib.h", r"app/web/"),
-    (r"gloo/|mpi\.h$", r"app/bench/contenders/"),
-    (r"toml\+\+/", r"sim/|experiment/|app/"),
+    (r"gloo/|mpi\.h$", r"lab/bench/contenders/"),
+    (r"toml\+\+/", r"sim/|lab/|app/"),
     (r"mimalloc\.h", r"sim/swarm/"),
     # The operating system.
     (r"(sys|netinet|arpa|linux)/|net/if\.h$|"
      r"(unistd|fcntl|signal|poll|netdb|ifaddrs|termios|pthread|sched|stdlib)\.h$",
      # system_files.cpp: the C++ library has no fsync, and a checkpoint is nothing without.
      # entropy.cpp: OpenSSL gives no random bytes where it may only use FIPS 140.
-     r"src/(loop|net)/.*\.cpp$|src/train/system_files\.cpp$|src/base/entropy\.cpp$|app/"),
+     r"src/(loop|net)/.*\.cpp$|src/checkpoint/system_files\.cpp$|src/base/entropy\.cpp$|"
+     + PROGRAMS),
 ]
 
 
@@ -60,17 +68,16 @@ def includes_between_floors(source, tree):
 def area_of(tree, source, what):
     path = tree.resolve(source, what)
     if path is not None:
-        parts = PurePosixPath(path).parts
-        return parts[1] if parts[0] == "src" else parts[0]
+        return area_of_path(path)
     first = what.split("/")[0]
     return first if first in LEVELS else None
 
 
 def may_include(source, target):
     area = source.area
-    if target == area or source.path.parts[0] in ("test", "bench", "fuzz"):
+    if target == area or source.path.parts[0] in ("test", "fuzz"):
         return True
-    if target == "include":
+    if target == "include" or (target == "test" and source.is_test):
         return True
     if area == "include":
         return False
@@ -80,18 +87,18 @@ def may_include(source, target):
         # The world knows no protocol. The swarm that lives in it knows all of them.
         is_above = source.is_test or source.path.parts[1] == "swarm"
         return LEVELS.get(target, 9) <= LEVELS["net"] or (is_above and target in LEVELS)
-    if area in ("data", "model"):
+    if area in ("models/data", "models/mlp"):
         # They know nothing of peers.
-        return target in ("base", "data")
-    if area == "torch":
+        return target in ("base", "models/data")
+    is_product = target in LEVELS or target.startswith("models/")
+    if area == "models/torch":
         # Its tests take place in the simulated world, as those of the floors.
-        return target in LEVELS or target in ("data", "model") or (
-            target == "sim" and source.is_test)
-    if area == "experiment":
-        return target in LEVELS or target in ("sim", "data", "model", "torch")
+        return is_product or (target == "sim" and source.is_test)
+    if area == "lab":
+        is_program = re.match(PROGRAMS, str(source.path))
+        return is_product or target == "sim" or (target == "app" and is_program)
     if area == "app":
-        return target in LEVELS or target in ("data", "model", "torch", "experiment") or (
-            target == "sim" and source.path.stem.startswith("simulate"))
+        return is_product
     if target == "sim":
         return source.is_test and LEVELS[area] >= LEVELS["net"]
     return LEVELS.get(target, 9) < LEVELS[area]
@@ -104,7 +111,7 @@ def library_includes(source, tree):
             continue
         places = next((places for name, places in LIBRARIES if re.match(name, what)), None)
         if places is None:
-            yield line, f"<{what}> is no library of ours: add it to the list with a decision record"
+            yield line, f"<{what}> is no library of ours: add it to the list, and say why"
         elif not re.match(places, str(source.path)) and not is_marked_private(source, places):
             yield line, f"<{what}> must not be included here"
 
@@ -122,6 +129,8 @@ def private_headers(source, tree):
         if header is None or not re.search(r"\bPrivate to [a-z]+/", header.opening_comment()):
             continue
         is_private = re.search(r"\bPrivate to [a-z]+/", source.opening_comment())
+        if "test" in (header.area, source.area):  # test/support/ serves the tests of a floor
+            continue
         if header.area != source.area or (source.is_header and not is_private):
             yield line, f'"{what}" is private to the .cpp files of {header.area}/'
 
@@ -161,8 +170,8 @@ def impure_include(source, what, tree):
     other = tree.find(source, what)
     if target in ("base", "wire", "codec", "include"):
         return False
-    if source.area == "experiment" and other and is_pure(other):
-        return False
+    if source.area == "lab" and other and (is_pure(other) or target == "app"):
+        return not could_be_pure(other, tree)
     return target != source.area or other is None or not could_be_pure(other, tree)
 
 
@@ -180,17 +189,16 @@ def pure_machines(source, tree):
 
 def dead_files(source, tree):
     """Every .cpp is compiled, and every header is used by more than its own .cpp and tests."""
-    if source.path.parts[0] not in ("src", "sim", "data", "model", "torch", "experiment", "app",
-                                    "include"):
+    if source.path.parts[0] not in ("src", "sim", "models", "lab", "app", "include"):
         return
     if not source.is_header:
         # Contenders are compiled where their libraries are.
-        if str(source.path).startswith("app/bench/contenders/"):
+        if str(source.path).startswith("lab/bench/contenders/"):
             return
-        # So are torch/ and what includes it.
-        needs_torch = source.area == "torch" or any(
-            name.startswith("torch/") for _, name, _ in source.includes())
-        if needs_torch and not any(path.startswith("torch/") for path in tree.compiled or ()):
+        # So are src/torch/, models/torch/ and what includes them.
+        needs_torch = source.area.endswith("torch") or any(
+            name.startswith("models/torch/") for _, name, _ in source.includes())
+        if needs_torch and not any("models/torch/" in path for path in tree.compiled or ()):
             return
         if tree.compiled is not None and str(source.path) not in tree.compiled:
             yield 1, "compiled by nobody"

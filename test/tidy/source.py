@@ -4,7 +4,15 @@ import re
 from pathlib import PurePosixPath
 
 
-TEST_FOLDERS = ("test", "bench", "fuzz")
+TEST_FOLDERS = ("test", "fuzz")
+
+
+def area_of_path(path):
+    """The layer for src/LAYER/..., models/KIND for models/KIND/..., else the top folder."""
+    parts = PurePosixPath(path).parts
+    if len(parts) > 2 and parts[0] in ("src", "models"):
+        return parts[1] if parts[0] == "src" else f"models/{parts[1]}"
+    return parts[0]
 
 
 class Source:
@@ -27,9 +35,7 @@ class Source:
 
     @property
     def area(self):
-        """The floor for src/FLOOR/..., else the top folder."""
-        parts = self.path.parts
-        return parts[1] if parts[0] == "src" and len(parts) > 2 else parts[0]
+        return area_of_path(self.path)
 
     def line_of(self, offset):
         return self.code.count("\n", 0, offset) + 1

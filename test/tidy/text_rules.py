@@ -2,13 +2,15 @@
 
 import re
 
+from include_rules import PROGRAMS
+
 # What, as a pattern; where it is banned; where it is allowed all the same; why.
 BANNED_EVERYWHERE = [
     (r"\bstd::random_device\b", r".*",
      r"src/loop/real_loop\.cpp|src/(net/identity|base/entropy)\.cpp",
      "randomness comes from the loop's seeded Random"),
     (r"\bstd::(mt19937\w*|default_random_engine|\w+_distribution|shuffle|sample)\b",
-     r".*", r"bench/",
+     r".*", r"$^",
      "differs between standard libraries: use Random"),
     (r"(?<![\w.])s?rand\s*\(", r".*", r"$^", "use the loop's Random"),
     (r"\bsystem_clock\b|\bgettimeofday\b|\b(local|gm)time(_r)?\b|\bstd::time\s*\(", r".*", r"$^",
@@ -18,33 +20,34 @@ BANNED_EVERYWHERE = [
     (r"(?<!_)\bassert\s*\(", r".*", r"$^", "a bug asserts in every build: MOSHPIT_ASSERT"),
 ]
 
-LIBRARY = r"(src|sim|experiment|include)/"
-LIBRARY_AND_EXAMPLES = r"(src|sim|experiment|include|examples)/"
-ALL_BUT_TESTS = r"(src|sim|data|model|experiment|torch|include|app|examples)/"
+EXPERIMENTS = r"lab/experiment/(?!runners/)"
+LIBRARY = r"(src|sim|include)/|" + EXPERIMENTS
+LIBRARY_AND_EXAMPLES = r"examples/|" + LIBRARY
+ALL_BUT_TESTS = r"(src|sim|models|lab|include|app|examples)/"
 
 # As above; tests are free.
 BANNED_IN_PRODUCT = [
     (r"\b(steady|high_resolution)_clock\b|\bclock_gettime\b", LIBRARY_AND_EXAMPLES,
      r"src/loop/real_loop\.cpp", "time comes from the loop, or is handed in"),
     (r"\bstd::(thread|jthread|async)\b", LIBRARY,
-     r"src/(loop|net)/.*\.cpp|src/train/(peer|door)\.\wpp|sim/crew\.\wpp",
+     r"src/(loop|net)/.*\.cpp|src/peer/(peer|door)\.\wpp|sim/crew\.\wpp",
      "one loop thread owns the protocol's state"),
     (r"\bstd::(mutex|\w+_mutex|condition_variable\w*|atomic\w*)\b", LIBRARY_AND_EXAMPLES,
-     r"src/(loop|net|train)/.*|sim/crew\.\wpp", "no shared state below the door in train/"),
+     r"src/(loop|net|peer|train)/.*|sim/crew\.\wpp", "no shared state below the door in peer/"),
     (r"\b(std::)?(shared_ptr|make_shared|weak_ptr|enable_shared_from_this)\b",
-     r"src/(base|loop|wire|codec|net|directory|match|reduce)/|sim/|experiment/",
+     r"src/(base|loop|wire|codec|net|directory|match|reduce)/|sim/|" + EXPERIMENTS,
      r"src/base/shared(_bytes|_draft)?\.hpp", "ownership is a tree"),
-    (r"\bthrow\b|\bcatch\s*\(|\btry\s*\{", ALL_BUT_TESTS, r"app/|src/train/door\.cpp",
+    (r"\bthrow\b|\bcatch\s*\(|\btry\s*\{", ALL_BUT_TESTS, PROGRAMS + r"|src/peer/door\.cpp",
      "no exceptions: a Result says what went wrong"),
     (r"\b[fsvn]*printf\s*\(|\bstd::(cout|cerr|clog)\b|\bf?puts\s*\(|\bsyslog\s*\(",
      LIBRARY, r"src/base/assert\.hpp|include/moshpit/result\.hpp", "the library does not print"),
     (r"\bNDEBUG\b", ALL_BUT_TESTS, r"$^", "one code for every build"),
-    (r"\bgetenv\b", ALL_BUT_TESTS, r"app/(layers|terminal)\.cpp",
+    (r"\bgetenv\b", ALL_BUT_TESTS, r"app/(options/layers|system/terminal)\.cpp",
      "no setting comes from the environment but the program's options"),
     (r"\bunordered_(multi)?(map|set)\b",
-     r"src/(wire|net|directory|match|reduce|average|train)/|sim/|experiment/", r"$^",
+     r"src/(?!base/|loop/|codec/|torch/)|sim/|" + EXPERIMENTS, r"$^",
      "its order differs between libraries and runs"),
-    (r"\bgoto\b|\bconst_cast\b|\bdynamic_cast\b", LIBRARY, r"$^",
+    (r"\bgoto\b|\bconst_cast\b|\bdynamic_cast\b", LIBRARY, r"src/torch/",
      "there is another way"),
 ]
 
@@ -86,7 +89,7 @@ def banned_words(source, tree):
         if line.lstrip().startswith("#"):
             continue
         for found in re.finditer(r"[A-Za-z_]\w*", line):
-            if source.area == "torch" and found.group(0).endswith("Impl"):
+            if source.area.endswith("torch") and found.group(0).endswith("Impl"):
                 continue  # the name that LibTorch's TORCH_MODULE asks for
             word = banned_word_in(found.group(0))
             if word and not FOREIGN_NAMESPACE.search(line[: found.start()]):

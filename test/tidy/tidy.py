@@ -21,8 +21,8 @@ from source import Source
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 PLANTED = ROOT / "test" / "tidy" / "planted"
-CODE_FOLDERS = ("include", "src", "sim", "data", "model", "torch", "experiment", "app", "python",
-                "examples", "test", "bench", "fuzz")
+CODE_FOLDERS = ("include", "src", "sim", "models", "lab", "app", "python", "examples", "test",
+                "fuzz")
 TEXTS = ("*.md", "docs/**/*.md", "cmake/*", "**/CMakeLists.txt", "src/**/*.proto")
 SCRIPTS = ("script/*", ".ci/*", "test/**/*.py", "test/planted/run", "python/**/*.py",
            "python/**/*.pyi", "examples/*.py", "app/web/*.js", "app/web/*.css",
@@ -57,7 +57,7 @@ class Tree:
         return self.sources.get(str(path))
 
     def resolve(self, source, what):
-        for folder in ("src", "include", ".", "app", str(source.path.parent)):
+        for folder in ("src", "include", ".", str(source.path.parent)):
             path = str(PurePosixPath(folder) / what)
             if path in self.sources:
                 return path
@@ -107,9 +107,9 @@ def violations_in(source, tree, rules=None):
 
 
 def badly_formatted(paths):
-    """The files that clang-format would change. Without clang-format there are none."""
+    """The files that clang-format would change."""
     if not shutil.which(FORMATTER):
-        return []
+        sys.exit(f"{FORMATTER} is not installed. Run script/setup --tests.")
     command = [FORMATTER, "--dry-run", "--style=file", *map(str, paths)]
     output = subprocess.run(command, capture_output=True, text=True, check=False, cwd=ROOT).stderr
     found = re.findall(r"^(.*?):(\d+):\d+: (?:warning|error): code should be", output, re.MULTILINE)
@@ -176,10 +176,8 @@ def check_planted_file(path, others):
     if any(rule == "dead_files" for _, rule in expected):
         rules = RULES
     found = [(line, rule) for line, rule, _ in violations_in(source, tree, rules)]
-    if any(rule == "format" for _, rule in expected) and shutil.which(FORMATTER):
+    if any(rule == "format" for _, rule in expected):
         found += [(line, "format") for _, line in badly_formatted([path])]
-    elif not shutil.which(FORMATTER):
-        expected = [(line, rule) for line, rule in expected if rule != "format"]
     if sorted(set(found)) == expected:
         return True
     print(f"{path.name}: expected {expected}, found {sorted(set(found))}")

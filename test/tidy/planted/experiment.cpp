@@ -1,8 +1,8 @@
-// planted as experiment/example.cpp
+// planted as lab/experiment/example.cpp
 // next line: includes_between_floors
-#include "app/output.hpp"
+#include "app/system/output.hpp"
 #include "match/grid_key.hpp"
-#include "train/participant.hpp"
+#include "peer/participant.hpp"
 #include "sim/world.hpp"
 
 // next line: banned_calls

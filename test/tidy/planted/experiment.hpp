@@ -1,4 +1,4 @@
-// A pure machine of the experiments. planted as experiment/example.hpp
+// A pure machine of the experiments. planted as lab/experiment/example.hpp
 #pragma once
 
 #include "base/bytes.hpp"

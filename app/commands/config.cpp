@@ -1,0 +1,60 @@
+// moshpit config show: which value each option of a run has, and where it came from.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <fmt/format.h>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "app/commands/run.hpp"
+#include "app/options/layers.hpp"
+#include "app/system/output.hpp"
+
+namespace moshpit {
+namespace {
+
+std::string joined(const std::vector<std::string>& results) {
+  std::string text;
+  for (const std::string& one : results) text += (text.empty() ? "" : " ") + one;
+  return text;
+}
+
+// As a run would have it that starts with these options.
+std::string value_of(const CLI::Option& option, const std::string& name,
+                     const RunSettings& settings) {
+  if (option.count() > 0) return joined(option.results());
+  const auto setting = std::ranges::find(run_settings(), name, &RunSetting::name);
+  return setting == run_settings().end() ? option.get_default_str() : text_of(settings, *setting);
+}
+
+int show(const CLI::App& command, const Layers& layers, const ParticipationOptions& options) {
+  const Output output(options.json);
+  const RunSettings settings =
+      completed(options.settings, settings_given(command), options.training.batch);
+  for (const CLI::Option* option : settable_options(command)) {
+    const std::string name = option->get_lnames().front();
+    const std::string value = value_of(*option, name, settings);
+    const std::string source = layers.source(name);
+    output.event({{"event", "setting"}, {"name", name}, {"value", value}, {"source", source}});
+    output.say(fmt::format("{:<20} {:<24} {}", name, value, source));
+  }
+  return 0;
+}
+
+}  // namespace
+
+void declare_config(CLI::App& program, const Layers& layers, int& exit_code) {
+  CLI::App* config = program.add_subcommand("config", "What the options of a run are");
+  config->require_subcommand(1);
+  config->footer("Example: moshpit config show --rate 0.1");
+  CLI::App* command = config->add_subcommand(
+      "show", "Each option of 'moshpit run', its value, and where that came from");
+  const auto options = std::make_shared<RunOptions>();
+  declare_run_options(*command, *options);
+  command->footer("Example: moshpit config show RUN.toml --set rate=0.1");
+  declare_layers(*command, options->file);
+  command->callback([command, &layers, options, &exit_code] {
+    exit_code = show(*command, layers, options->participation);
+  });
+}
+
+}  // namespace moshpit

@@ -1,0 +1,53 @@
+#include "app/commands/lab.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <fmt/format.h>
+
+#include "app/system/output.hpp"
+#include "app/system/own_program.hpp"
+
+namespace moshpit {
+namespace {
+
+struct LabCommand {
+  const char* name;
+  const char* description;
+};
+
+constexpr std::array<LabCommand, 3> lab_commands{{
+    {"bench", "Measure moshpit's speed on this machine"},
+    {"experiment", "Run the paper's training experiments"},
+    {"simulate", "Run the protocol in a simulated network"},
+}};
+
+}  // namespace
+
+void declare_lab_commands(CLI::App& program) {
+  for (const LabCommand& command : lab_commands) {
+    program.add_subcommand(command.name, command.description)->group("Provided by moshpit-lab");
+  }
+}
+
+bool is_lab_command(const std::vector<std::string>& arguments) {
+  const auto is_first = [&](const LabCommand& command) { return arguments[0] == command.name; };
+  return !arguments.empty() && std::ranges::any_of(lab_commands, is_first);
+}
+
+int hand_over_to_lab(std::vector<std::string> arguments) {
+  const Output output(std::ranges::count(arguments, "--json") > 0);
+  const std::string lab = sibling_program("moshpit-lab");
+  arguments.insert(arguments.begin(), "moshpit-lab");
+  replace_process(lab, arguments);
+  const char* const reason = std::strerror(errno);
+  return output.fail(
+      Error(ErrorCode::io,
+            fmt::format("'moshpit {}' needs the program moshpit-lab, which cannot be started ({}: "
+                        "{}). Run script/setup in a clone of moshpit: it builds both programs, "
+                        "which must stay in one folder.",
+                        arguments[1], lab, reason)));
+}
+
+}  // namespace moshpit

@@ -1,0 +1,32 @@
+// What `moshpit run` is told.
+#pragma once
+
+#include <CLI/App.hpp>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "app/commands/participation.hpp"
+
+namespace moshpit {
+
+struct RunOptions {
+  ParticipationOptions participation;
+  std::string grid;
+  std::optional<std::uint32_t> expect;
+  std::uint32_t wait_for = 0;  // members, before the first step
+  std::uint32_t group = 16;
+  std::uint64_t steps = 4000;
+  std::string resume;
+  std::string file;  // that settings were read from (layers.hpp)
+};
+
+void declare_run_options(CLI::App& command, RunOptions& options);
+
+// On which the run begins.
+Result<Grid> first_grid(const RunOptions& options);
+
+// Of a run that trains anew.
+RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& learner);
+
+}  // namespace moshpit

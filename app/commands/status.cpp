@@ -1,0 +1,84 @@
+// moshpit status: who takes part in a run and how far they are.
+#include <fmt/format.h>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "app/commands/commands.hpp"
+#include "app/commands/member_table.hpp"
+#include "app/commands/watcher.hpp"
+#include "app/system/interrupt.hpp"
+#include "app/system/output.hpp"
+#include "app/training/learners.hpp"
+#include "moshpit/moshpit.hpp"
+
+namespace moshpit {
+namespace {
+
+struct StatusOptions {
+  std::string invite;
+  bool json = false;
+};
+
+nlohmann::json as_json(const MemberStatus& member, const std::vector<MemberStatus>& all) {
+  const auto lost = lost_in(member, all);
+  const auto state = state_of(member);
+  return {{"peer", member.id.text()},
+          {"step", member.step},
+          {"local_steps", member.local_steps},
+          {"loss", member.local_steps > 0 ? nlohmann::json(member.loss) : nlohmann::json()},
+          {"place", member.place},
+          {"state", state ? nlohmann::json(*state) : nlohmann::json()},
+          {"addresses", member.addresses},
+          {"lost_in", lost ? nlohmann::json(*lost) : nlohmann::json()}};
+}
+
+std::string how_to_join(const RunPlan& plan, const std::string& invite) {
+  if (!run_settings_from(plan.settings)) {
+    return "Others join with the program that started the run, and this invite:\n  " + invite;
+  }
+  return "Others join with:\n  moshpit join " + invite +
+         (is_of_own_data(plan.model) ? " --data DIR" : "");
+}
+
+void print(const Output& output, const Peer& watcher, const std::vector<MemberStatus>& members) {
+  const RunPlan& plan = watcher.plan();
+  const Grid grid = watcher.snapshot().grid;
+  const std::string invite = watcher.invite().text();
+  nlohmann::json list = nlohmann::json::array();
+  for (const MemberStatus& member : members) list.push_back(as_json(member, members));
+  output.event({{"event", "status"},
+                {"model", plan.model},
+                {"grid", grid.text()},
+                {"steps", plan.steps},
+                {"invite", invite},
+                {"members", list}});
+  output.say(fmt::format("{} on the grid {}, {} member{}, {} averaging steps in all\n", plan.model,
+                         grid.text(), members.size(), members.size() == 1 ? "" : "s", plan.steps));
+  for (const std::string& line : member_table(grid, members)) output.say(line);
+  output.say("\n" + how_to_join(plan, invite));
+}
+
+int show_status(const StatusOptions& options) {
+  const Output output(options.json);
+  const Interrupt interrupt;
+  const auto peer = join_as_watcher(options.invite);
+  if (!peer) return output.fail(peer.error());
+  print(output, *peer, peer->members());
+  return 0;
+}
+
+}  // namespace
+
+void declare_status(CLI::App& program, int& exit_code) {
+  auto options = std::make_shared<StatusOptions>();
+  CLI::App* command = program.add_subcommand("status", "Show who takes part in a run");
+  command->add_option("invite", options->invite, "As printed by 'moshpit run' or any peer")
+      ->required();
+  command->add_flag("--json", options->json, "One JSON object a line");
+  command->footer("Example:\n  moshpit status moshpit1:AbCd...");
+  command->callback([options, &exit_code] { exit_code = show_status(*options); });
+}
+
+}  // namespace moshpit

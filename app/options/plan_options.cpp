@@ -1,0 +1,149 @@
+#include "app/options/plan_options.hpp"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <fmt/format.h>
+#include <limits>
+
+#include "app/options/codec_option.hpp"
+#include "app/options/mode_option.hpp"
+#include "app/options/number_range.hpp"
+
+namespace moshpit {
+namespace {
+
+// Where nobody says how many local steps go on beside an averaging step. By time a quick device
+// makes any number of them, and would stand still after a few.
+std::uint32_t usual_overlap(const RunPlan& plan) {
+  if (plan.mode != TrainingMode::moshpit_sgd) return plan.overlap;
+  const bool by_time = plan.period_time > Duration{0};
+  return by_time ? std::numeric_limits<std::uint32_t>::max() : plan.period;
+}
+
+template <auto field>
+std::string number_of(const RunPlan& plan) {
+  return fmt::format("{}", plan.*field);
+}
+
+template <auto field>
+std::string word_of(const RunPlan& plan) {
+  return std::string(name_of(plan.*field));
+}
+
+std::string period_seconds_of(const RunPlan& plan) {
+  return fmt::format("{}", seconds(plan.period_time));
+}
+
+}  // namespace
+
+bool PlanOption::counts_in(TrainingMode mode) const {
+  return std::ranges::find(modes, mode) != modes.end();
+}
+
+const std::vector<PlanOption>& plan_options() {
+  using enum TrainingMode;
+  static const std::vector<PlanOption> all{
+      {"mode", {moshpit_sgd, collective, outer}, word_of<&RunPlan::mode>},
+      {"rounds", {moshpit_sgd, collective, outer}, number_of<&RunPlan::rounds>},
+      {"seed", {moshpit_sgd, collective, outer}, number_of<&RunPlan::seed>},
+      {"codec", {moshpit_sgd, collective, outer}, word_of<&RunPlan::codec>},
+      {"overlap", {moshpit_sgd, collective, outer}, number_of<&RunPlan::overlap>},
+      {"period", {moshpit_sgd, outer}, number_of<&RunPlan::period>},
+      {"period-seconds", {moshpit_sgd, outer}, period_seconds_of},
+      {"slow-momentum", {moshpit_sgd}, number_of<&RunPlan::slow_momentum>},
+      {"target-batch", {collective}, number_of<&RunPlan::target_batch>},
+      {"state-every", {collective, outer}, number_of<&RunPlan::state_every>},
+      {"state-codec", {collective, outer}, word_of<&RunPlan::state_codec>},
+      {"outer-rate", {outer}, number_of<&RunPlan::outer_rate>},
+      {"outer-momentum", {outer}, number_of<&RunPlan::outer_momentum>},
+  };
+  return all;
+}
+
+void declare_plan_options(CLI::App& command, PlanOptions& options) {
+  declare_mode(command, options.mode);
+  command
+      .add_option(
+          "--rounds", options.rounds,
+          "Rounds of an averaging step; without it, one for each dimension of the grid. More "
+          "bring peers closer together on a grid with holes (see simulate advise)")
+      ->check(CLI::Range(1u, rounds_limit));
+  command.add_option("--period", options.period, "Local steps between averaging steps")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 1'000'000));
+  command
+      .add_option("--period-seconds", options.period_seconds,
+                  "Time between averaging steps instead, so that slow devices make fewer steps")
+      ->check(number_from(0.0, 1e6));
+  command
+      .add_option(
+          "--overlap", options.overlap,
+          "Local steps that go on beside an averaging step; without it, as many as the period, "
+          "with --period-seconds any number, and in collective runs (where a --micro-batch counts "
+          "as one) and outer ones none")
+      ->check(CLI::Range(0, 1'000'000));
+  command
+      .add_option(
+          "--slow-momentum", options.slow_momentum,
+          "Moshpit SGD: makes up for part of what long periods and overlap cost. So much of what "
+          "the mean moved by goes on top of the average, whenever all dimensions of the grid have "
+          "had their turn; with .5 take half the --rate")
+      ->capture_default_str()
+      ->check(number_from(0.0, 0.999));
+  command
+      .add_option("--target-batch", options.target_batch,
+                  "Collective: examples of all peers together in a step")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
+  command
+      .add_option("--state-every", options.state_every,
+                  "Collective and outer: the state itself is averaged every so many steps")
+      ->capture_default_str()
+      ->check(CLI::Range(2, 1'000'000));
+  declare_state_codec(command, options.state_codec);
+  command.add_option("--outer-rate", options.outer_rate, "Learning rate of the outer optimizer")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
+  command
+      .add_option("--outer-momentum", options.outer_momentum,
+                  "Its Nesterov momentum; with Adam and periods of 500, as in DiLoCo, .9")
+      ->capture_default_str()
+      ->check(number_from(0.0, 0.999));
+  command.add_option("--seed", options.seed, "Of the first parameters and the shards")
+      ->capture_default_str();
+  declare_codec(command, options.codec);
+}
+
+RunPlan with_options(RunPlan plan, const PlanOptions& options) {
+  plan.mode = options.mode;
+  plan.rounds = options.rounds;
+  plan.codec = options.codec;
+  plan.state_codec = options.state_codec;
+  plan.period = options.period;
+  plan.period_time = std::chrono::milliseconds(std::llround(1000 * options.period_seconds));
+  plan.overlap = options.overlap.value_or(usual_overlap(plan));
+  plan.slow_momentum = options.slow_momentum;
+  plan.target_batch = options.target_batch;
+  plan.state_every = options.state_every;
+  plan.outer_rate = options.outer_rate;
+  plan.outer_momentum = options.outer_momentum;
+  plan.seed = options.seed;
+  return plan;
+}
+
+std::string difference(const RunPlan& run, const PlanOptions& own, const CLI::App& command) {
+  const RunPlan asked = with_options(run, own);
+  std::vector<std::string> differences;
+  for (const PlanOption& one : plan_options()) {
+    const bool matters = command.count("--" + one.name) > 0 && one.counts_in(run.mode);
+    const std::string theirs = one.text_in(run);
+    const std::string mine = one.text_in(asked);
+    if (!matters || theirs == mine) continue;
+    differences.push_back(fmt::format("{} is {} and not {}", one.name, theirs, mine));
+  }
+  return fmt::format("{}", fmt::join(differences, ", "));
+}
+
+}  // namespace moshpit

@@ -1,0 +1,48 @@
+#include "app/system/output.hpp"
+
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <limits>
+#include <nlohmann/json.hpp>
+#include <unistd.h>
+
+namespace moshpit {
+namespace {
+
+void write(std::FILE* file, const std::string& text) {
+  const bool written = std::fputs(text.c_str(), file) >= 0 && std::fflush(file) == 0;
+  static std::atomic_flag told;
+  if (written || errno != EPIPE || told.test_and_set()) return;
+  std::fputs("moshpit: leaving, because nobody reads what this program says any more\n", stderr);
+  kill(getpid(), SIGTERM);
+}
+
+}  // namespace
+
+// Names of files need not be UTF-8, which JSON is.
+void Output::event(const nlohmann::json& line) const {
+  constexpr auto replace = nlohmann::json::error_handler_t::replace;
+  if (json_) print(line.dump(-1, ' ', false, replace) + "\n");
+}
+
+void Output::say(const std::string& sentence) const {
+  if (!json_) print(sentence + "\n");
+}
+
+int Output::fail(const Error& error) const {
+  event({{"event", "error"}, {"message", error.message()}});
+  write(stderr, "moshpit: " + error.message() + "\n");
+  const bool is_impossible =
+      error.code() == ErrorCode::invalid_argument || error.code() == ErrorCode::incompatible;
+  return is_impossible ? 2 : 1;
+}
+
+void print(const std::string& text) { write(stdout, text); }
+
+double number_in(const nlohmann::json& value) {
+  return value.is_null() ? std::numeric_limits<double>::quiet_NaN() : value.get<double>();
+}
+
+}  // namespace moshpit

@@ -1,0 +1,44 @@
+#include "app/training/isolation.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+namespace moshpit {
+namespace {
+
+// Now and then a round finds nobody, above all on a grid with holes.
+constexpr int rounds_to_notice = 5;
+
+std::string alone_among(std::size_t connected) {
+  if (connected == 0) {
+    return "No other peer is connected any more: this one trains on its own until somebody is "
+           "back.";
+  }
+  return fmt::format(
+      "The last {} rounds averaged with nobody, although {} other{} connected: 'moshpit status' "
+      "shows who is there, and whether they go on.",
+      rounds_to_notice, connected, connected == 1 ? " is" : "s are");
+}
+
+}  // namespace
+
+void Isolation::look() { take(peer_.snapshot().advice); }
+
+void Isolation::take(const std::string& advice) {
+  if (advice == advice_) return;
+  advice_ = advice;
+  output_.event({{"event", "unreachable"}, {"peer", peer_.id().text()}, {"advice", advice}});
+  output_.say((advice.empty() ? "Others can connect to this peer now." : advice) + "\n");
+}
+
+void Isolation::round_ended(const RoundReport& report) {
+  if (report.outcome == RoundOutcome::averaged) {
+    if (rounds_without_ >= rounds_to_notice) output_.say("Averaging with others again.");
+    had_company_ = true;
+    rounds_without_ = 0;
+  } else if (had_company_ && ++rounds_without_ == rounds_to_notice) {
+    output_.say(alone_among(peer_.snapshot().connected.size()));
+  }
+}
+
+}  // namespace moshpit

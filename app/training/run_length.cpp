@@ -1,0 +1,35 @@
+#include "app/training/run_length.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+
+namespace moshpit {
+namespace {
+
+bool counts_local_steps(const RunPlan& plan) {
+  return plan.mode != TrainingMode::collective && plan.period_time == Duration{0};
+}
+
+const char* unit_of(const RunPlan& plan) {
+  if (counts_local_steps(plan)) return "local step";
+  return plan.mode == TrainingMode::collective ? "step" : "period";
+}
+
+}  // namespace
+
+// The inverse of steps_for(). Where changes are averaged, a step of the state takes in no work.
+std::uint64_t work_in(const RunPlan& plan, std::uint64_t averaging_steps) {
+  const bool only_states = plan.mode == TrainingMode::moshpit_sgd;
+  const std::uint64_t idle = only_states ? 0 : averaging_steps / std::max(plan.state_every, 2u);
+  return (averaging_steps - idle) * (counts_local_steps(plan) ? plan.period : 1);
+}
+
+std::string how_far(const RunPlan& plan, std::uint64_t averaging_steps, std::uint64_t since) {
+  const std::uint64_t done =
+      work_in(plan, averaging_steps) + (counts_local_steps(plan) ? since : 0);
+  if (plan.steps == 0) return fmt::format("{} {}", unit_of(plan), done);
+  const std::uint64_t all = work_in(plan, plan.steps - 1);
+  return fmt::format("{} {} of {}", unit_of(plan), std::min(done, all), all);
+}
+
+}  // namespace moshpit

@@ -1,0 +1,296 @@
+#include "app/training/training.hpp"
+
+#include <chrono>
+#include <cmath>
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <sys/resource.h>
+#include <unistd.h>
+#include <utility>
+
+#include "app/training/assembly.hpp"
+#include "app/training/awaited_run.hpp"
+#include "app/training/download_teller.hpp"
+#include "app/training/local_batches.hpp"
+#include "app/training/losses.hpp"
+#include "app/training/run_length.hpp"
+#include "app/training/training_files.hpp"
+#include "app/training/training_teller.hpp"
+#include "base/bytes.hpp"
+#include "base/hash.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+using Clock = std::chrono::steady_clock;
+
+// Until the next machine is there and has joined.
+constexpr std::chrono::seconds renting_takes = 30min;
+// A late peer gives up the download of the run's state when it comes no further for so long.
+constexpr auto download_takes = 30s;
+// Where the run is over whoever has its state may be gone at any moment.
+constexpr auto download_of_the_end_takes = 10s;
+
+constexpr const char* without_state =
+    "Nobody gave this peer the state of the run: what it learns counts when it has averaged with "
+    "others, and no checkpoints are written until then.";
+constexpr const char* nothing_is_kept =
+    "The model is not kept: --save FILE writes it at the end, --checkpoints DIR every minute.";
+constexpr const char* state_is_lost =
+    "Nobody is left who has the state of this run: take a fresh invite if it goes on elsewhere, or "
+    "start it again from a checkpoint with 'moshpit run --resume DIR'.";
+constexpr const char* run_is_over =
+    "This run is over: it has made all its steps. Start another one with 'moshpit run'.";
+constexpr const char* diverged_here =
+    "The training diverges, its loss is no number any more: take a lower --rate, and go on from "
+    "the last checkpoint if there is one.";
+constexpr const char* nothing_is_saved =
+    "Nothing was saved now, because the loss was no number a moment ago: go on from the last "
+    "checkpoint if there is one.";
+
+Error diverged() { return Error(ErrorCode::bad_data, diverged_here); }
+
+// One peer's training, from the first batch to the last evaluation.
+class LocalWork {
+ public:
+  LocalWork(Peer& peer, const Assignment& assignment, const TrainingOptions& options,
+            Trainer trainer, Isolation& isolation, const Output& output, const Interrupt& interrupt)
+      : peer_(peer),
+        options_(options),
+        output_(output),
+        interrupt_(interrupt),
+        trainer_(std::move(trainer)),
+        batches_(peer, assignment, options, trainer_, output, interrupt),
+        files_(options, trainer_, *assignment.learner),
+        teller_(peer, trainer_, batches_.size(), options, isolation, output) {}
+
+  bool finished() const { return trainer_.finished(); }
+  bool has_data() const { return batches_.has_data(); }
+  // The run's state, or somebody who has it may still come back.
+  bool has_run() const {
+    return trainer_.has_state() || !run_.is_lost(is_without_line(), Clock::now());
+  }
+
+  void local_step() {
+    // There is nothing to learn alone, and the steps would take the run's clock along.
+    if (!trainer_.has_state() && is_without_line()) return interrupt_.pause(1s);
+    const auto loss = batches_.compute([this](const StepReport& report) { step_settled(report); });
+    if (!loss) return;
+    note_loss(*loss);
+    const auto applied = trainer_.after_batch(batches_.size());
+    teller_.tell_rounds();
+    for (const StepReport& report : applied) step_settled(report);
+    if (files_.checkpoint_is_due() && is_worth_keeping()) write_checkpoint();
+    const bool goes_on = !interrupt_.requested();  // or it has left, and knows nothing new
+    if (goes_on && teller_.progress_is_due()) teller_.tell_progress(losses_.recent());
+  }
+
+  // The disk is gone, or the folder.
+  int fail() {
+    keep_work();
+    return output_.fail(*batches_.problem());
+  }
+
+  // Whoever is told to go, as a machine that is taken back, keeps what it has done.
+  int leave() {
+    keep_work();
+    return say_farewell();
+  }
+
+  int finish() {
+    teller_.tell_progress(losses_.recent());
+    // The others may take a minute, and somebody here lose patience.
+    if (is_worth_keeping()) write_checkpoint();
+    if (has_result()) files_.save(unfinished(options_.save));
+    output_.say("all steps are made: averaging for the last time with whoever is there");
+    const auto report = trainer_.finish();
+    teller_.tell_rounds();
+    if (!report && interrupt_.requested()) return leave();
+    if (!report) return output_.fail(report.error());
+    step_settled(*report);
+    if (!trainer_.has_state()) {
+      return output_.fail(Error(ErrorCode::unreachable, state_is_lost));
+    }
+    return keep_result();
+  }
+
+ private:
+  bool is_without_line() const { return peer_.snapshot().connected.empty(); }
+
+  void note_loss(double loss) {
+    const bool diverged_before = losses_.diverge();
+    losses_.add(loss);
+    if (diverged_before || !losses_.diverge()) return;
+    output_.event(
+        {{"event", "diverged"}, {"peer", peer_.id().text()}, {"step", trainer_.steps_begun()}});
+    output_.say(diverged_here);
+  }
+
+  void step_settled(const StepReport& report) {
+    teller_.tell_step(report, losses_);
+    losses_.begin_step();
+    files_.step_settled();
+    run_.step_settled(trainer_.has_state(), averaged_at(peer_.plan(), report.step), Clock::now());
+  }
+
+  // Anything else would take the place of what is good.
+  bool is_worth_keeping() const { return trainer_.has_state() && !losses_.diverge(); }
+
+  // Training goes on where the disk does not. Returns why none was written that was to be.
+  std::optional<Error> write_checkpoint() {
+    if (options_.checkpoints.empty()) return std::nullopt;
+    const auto file = files_.write_checkpoint();
+    const std::string problem = file ? "" : file.error().message();
+    output_.event({{"event", "checkpoint"}, {"file", file ? *file : ""}, {"problem", problem}});
+    if (file) return std::nullopt;
+    output_.say("no checkpoint was written: " + problem);
+    return file.error();
+  }
+
+  // For the file of --save, if there is one.
+  bool has_result() const {
+    return !options_.save.empty() && is_worth_keeping() && trainer_.local_steps() > 0;
+  }
+
+  // Whatever is in the file of --save itself has been trained to the end.
+  void keep_work() {
+    const bool was_to_keep = !options_.checkpoints.empty() || !options_.save.empty();
+    if (was_to_keep && losses_.diverge()) output_.say(nothing_is_saved);
+    if (is_worth_keeping()) write_checkpoint();
+    if (!has_result()) return;
+    const std::string file = unfinished(options_.save);
+    if (files_.save(file)) {
+      output_.say("the parameters so far are in " + file);
+    } else {
+      output_.fail(not_written(file));
+    }
+  }
+
+  // What the training has come to. Returns why it could not be written.
+  std::optional<Error> write_result() {
+    const auto problem = write_checkpoint();
+    if (options_.save.empty() || files_.save(options_.save)) return problem;
+    return not_written(options_.save);
+  }
+
+  // The parameters first: to look at the test data may take hours. Where the training has diverged
+  // lately only that tells whether they are worth keeping.
+  int keep_result() {
+    std::optional<Error> problem = diverged();
+    if (!losses_.diverge()) problem = write_result();
+    const Evaluation test = batches_.evaluate();
+    const bool is_whole = !interrupt_.requested();
+    const bool is_sound = std::isfinite(test.loss);
+    if (problem && is_sound) problem = write_result();
+    if (!is_whole && !problem) return leave_without_test();
+    if (const auto unreadable = batches_.problem()) return output_.fail(*unreadable);
+    if (!is_sound) return output_.fail(diverged());
+    if (is_whole) teller_.tell_result(test);
+    if (problem) return output_.fail(*problem);
+    tell_where_it_is();
+    return 0;
+  }
+
+  int leave_without_test() const {
+    output_.say("the training was finished, and the test is left out");
+    tell_where_it_is();
+    return Interrupt::exit_code;
+  }
+
+  void tell_where_it_is() const {
+    const std::string sentence = where_the_parameters_are(options_);
+    if (!sentence.empty()) output_.say(sentence);
+  }
+
+  int say_farewell() const {
+    output_.say(fmt::format("left after {} local steps", trainer_.local_steps()));
+    if (const auto step = files_.step_kept()) {
+      output_.say(
+          fmt::format("when nobody trains any more, 'moshpit run --resume {}' goes on from {}",
+                      options_.checkpoints, how_far(peer_.plan(), *step, 0)));
+    }
+    return Interrupt::exit_code;
+  }
+
+  Peer& peer_;
+  const TrainingOptions& options_;
+  const Output& output_;
+  const Interrupt& interrupt_;
+  Trainer trainer_;
+  LocalBatches batches_;
+  TrainingFiles files_;
+  TrainingTeller teller_;
+  Losses losses_;
+  AwaitedRun run_{Clock::now()};
+};
+
+// Lowers the priority of this thread, which trains, below that of the peer's: what other peers wait
+// for takes microseconds and comes first, also where there are more threads than cores.
+void yield_to_network() {
+  const auto thread = static_cast<id_t>(gettid());
+  setpriority(PRIO_PROCESS, thread, getpriority(PRIO_PROCESS, thread) + 5);
+}
+
+// Of this peer, and of where it begins: when it comes back it goes on with another order.
+std::uint64_t own_seed(const Peer& peer) {
+  const Digest digest =
+      Hasher().add(peer.plan().seed).add(peer.id().bytes).add(peer.newest_step()).digest();
+  return read_little_endian<std::uint64_t>(digest);
+}
+
+bool is_over(const Peer& peer) {
+  return peer.plan().steps > 0 && peer.newest_step() >= peer.plan().steps;
+}
+
+// From a checkpoint, which is then let go of, from the state of the run, or from parameters that
+// all draw alike.
+Result<Trainer> begin(Peer& peer, Assignment& assignment, const Output& output) {
+  Learner& learner = *assignment.learner;
+  learner.begin(peer.plan().seed);
+  learner.reshuffle(own_seed(peer));
+  TrainedModel model = learner.trained(peer.plan().mode);
+  const DownloadTeller teller(peer, output);
+  const auto from = std::exchange(assignment.from, std::nullopt);
+  if (from) return Trainer::resume(peer, std::move(model), *from);
+  const Duration patience = is_over(peer) ? download_of_the_end_takes : download_takes;
+  return Trainer::begin(peer, std::move(model), patience);
+}
+
+}  // namespace
+
+std::string join_command(const Invite& invite, const TrainingOptions& options) {
+  const std::string data = options.data.folder.empty() ? "" : " --data DIR";
+  return "moshpit join " + invite.text() + data;
+}
+
+int train(Peer& peer, Assignment assignment, const TrainingOptions& options, Isolation& isolation,
+          const Output& output, const Interrupt& interrupt) {
+  const bool comes_late = has_begun(peer);  // later they may all have left
+  auto trainer = begin(peer, assignment, output);
+  if (!trainer) return output.fail(trainer.error());
+  if (!trainer->has_state()) {
+    if (is_over(peer)) return output.fail(Error(ErrorCode::unreachable, run_is_over));
+    output.say(without_state);
+  }
+  if (options.save.empty() && options.checkpoints.empty()) output.say(nothing_is_kept);
+  if (!comes_late && !is_over(peer)) {
+    const Gathering all{trainer->steps_begun(), renting_takes};
+    const auto all_came = wait_for_members(peer, all, output, interrupt);
+    if (!all_came && !interrupt.requested()) return output.fail(all_came.error());
+  }
+  LocalWork work(peer, assignment, options, *std::move(trainer), isolation, output, interrupt);
+  yield_to_network();
+  if (options.effort < 1) assignment.learner->work_alone();
+  const bool has_something_to_save = !options.checkpoints.empty() || !options.save.empty();
+  if (has_something_to_save) interrupt.take_time();
+  const Interrupt::Answer answer(interrupt, [&peer] { peer.leave(); });
+  const auto goes_on = [&] { return !work.finished() && work.has_data() && work.has_run(); };
+  while (!interrupt.requested() && goes_on()) work.local_step();
+  if (!work.has_data()) return work.fail();
+  if (!work.has_run()) return output.fail(Error(ErrorCode::unreachable, state_is_lost));
+  return interrupt.requested() ? work.leave() : work.finish();
+}
+
+}  // namespace moshpit

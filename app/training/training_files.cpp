@@ -1,0 +1,151 @@
+#include "app/training/training_files.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <fmt/format.h>
+#include <span>
+#include <system_error>
+#include <unistd.h>
+
+#include "app/system/write_file.hpp"
+#include "base/bytes.hpp"
+#include "models/data/whole_file.hpp"
+
+namespace moshpit {
+namespace {
+
+constexpr const char* pieces = ".pieces";
+
+// Nobody trains while a checkpoint is written: on a slow disk that is to take a twentieth of the
+// time at most.
+constexpr int trained_between = 20;
+
+// A run that goes on from a checkpoint is another one, with the plan of the first.
+bool is_same_training(const RunPlan& one, const RunPlan& other) {
+  return one.model == other.model && one.settings == other.settings && one.mode == other.mode &&
+         one.seed == other.seed;
+}
+
+// Of the checkpoints in a folder the one of the greatest step is the newest: those of a run that
+// was further would be taken for this one's, and stay in place of them.
+std::optional<Error> check_folder(const std::string& folder, const Peer& peer, std::uint64_t step) {
+  if (folder.empty()) return std::nullopt;
+  std::error_code problem;
+  std::filesystem::create_directories(folder, problem);
+  if (problem || access(folder.c_str(), W_OK) != 0) {
+    return Error(ErrorCode::io,
+                 "No checkpoints can be written to " + folder + ": name a folder that is yours.");
+  }
+  const auto newest = load_newest_checkpoint(folder);
+  if (!newest || newest->checkpoint.run == peer.run()) return std::nullopt;
+  if (!is_same_training(newest->checkpoint.plan, peer.plan())) {
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("{} is of another training, of {}, and would be removed in time: name "
+                             "another folder.",
+                             newest->file, newest->checkpoint.plan.model));
+  }
+  if (newest->checkpoint.step <= step) return std::nullopt;
+  if (peer.started_the_run()) {
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("{} has step {} of such a training: go on from there with 'moshpit "
+                             "run --resume {}', or name another folder.",
+                             folder, newest->checkpoint.step, folder));
+  }
+  return Error(
+      ErrorCode::invalid_argument,
+      fmt::format("{} is of step {}, and this run is at {}: join when it is further, or "
+                  "name another folder. Only where the run has stopped, start it anew from "
+                  "there with 'moshpit run --resume {}'.",
+                  newest->file, newest->checkpoint.step, step, folder));
+}
+
+// False if there is one and it cannot be written. What is there already has been safe for longer.
+bool save_vocabulary(const std::string& file, const Learner& learner) {
+  const std::string vocabulary = learner.vocabulary();
+  return vocabulary.empty() || whole_file(file) == vocabulary || write_file(file, vocabulary);
+}
+
+}  // namespace
+
+std::optional<Error> check_files(const TrainingOptions& options, const Peer& peer,
+                                 std::uint64_t step) {
+  if (!options.save.empty() && !can_write_file(options.save)) return not_written(options.save);
+  return check_folder(options.checkpoints, peer, step);
+}
+
+std::string unfinished(const std::string& file) { return file + ".unfinished"; }
+
+bool save_parameters(const std::string& file, const Checkpoint& checkpoint, Learner& learner) {
+  const TrainedModel model = learner.trained(checkpoint.plan.mode);
+  const Checkpoint::Section* state = checkpoint.find("state");
+  const std::size_t length = model.parameters.size() + model.statistics.size();
+  if (!state || state->values.size() < length) return false;  // another program wrote it
+  const auto values = std::span(state->values).first(length);
+  if (!write_file(file, as_text(std::as_bytes(values)))) return false;
+  std::error_code ignored;
+  std::filesystem::remove(unfinished(file), ignored);
+  std::filesystem::remove(unfinished(file) + pieces, ignored);
+  const bool is_pipe = !std::filesystem::is_regular_file(file, ignored);  // nothing lies beside it
+  return is_pipe || save_vocabulary(file + pieces, learner);
+}
+
+Result<std::string> keep_checkpoint(const TrainingOptions& options, const Checkpoint& checkpoint,
+                                    const Learner& learner) {
+  auto file = save_checkpoint(options.checkpoints, checkpoint, options.keep);
+  const std::string beside = pieces_in(options.checkpoints);
+  if (!file || save_vocabulary(beside, learner)) return file;
+  return Error(ErrorCode::io, "The pieces of words cannot be written to " + beside +
+                                  ": see that the disk has room.");
+}
+
+Duration pause_between_checkpoints(const TrainingOptions& options, Duration took) {
+  const std::chrono::duration<double> wanted(options.checkpoint_seconds);
+  return std::max(std::chrono::duration_cast<Duration>(wanted), trained_between * took);
+}
+
+// What is unfinished may be what takes the room.
+Error not_written(const std::string& file) {
+  std::error_code unknown;
+  const bool has_unfinished = std::filesystem::exists(unfinished(file), unknown);
+  return Error(
+      ErrorCode::io,
+      "The parameters cannot be written to " + file +
+          ": see that its folder is there and yours, and has room." +
+          (has_unfinished ? " Those of before the end are in " + unfinished(file) + "." : ""));
+}
+
+std::string where_the_parameters_are(const TrainingOptions& options) {
+  if (!options.save.empty()) return "the parameters are in " + options.save;
+  if (options.checkpoints.empty()) return "";
+  const std::string& folder = options.data.folder;
+  return fmt::format("'moshpit run --resume {}{} --save FILE' writes the parameters to a file",
+                     options.checkpoints, folder.empty() ? "" : " --data " + folder);
+}
+
+TrainingFiles::TrainingFiles(const TrainingOptions& options, const Trainer& trainer,
+                             Learner& learner)
+    : options_(options),
+      trainer_(trainer),
+      learner_(learner),
+      next_checkpoint_(Clock::now() + pause_between_checkpoints(options, Duration(0))) {}
+
+bool TrainingFiles::checkpoint_is_due() const {
+  return is_outdated_ && Clock::now() >= next_checkpoint_;
+}
+
+Result<std::string> TrainingFiles::write_checkpoint() {
+  is_outdated_ = false;
+  const auto began = Clock::now();
+  const Checkpoint checkpoint = trainer_.checkpoint();
+  auto file = keep_checkpoint(options_, checkpoint, learner_);
+  const auto now = Clock::now();
+  next_checkpoint_ = now + pause_between_checkpoints(options_, now - began);
+  if (file) step_kept_ = checkpoint.step;
+  return file;
+}
+
+bool TrainingFiles::save(const std::string& file) const {
+  return save_parameters(file, trainer_.checkpoint(), learner_);
+}
+
+}  // namespace moshpit

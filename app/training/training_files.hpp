@@ -1,0 +1,68 @@
+// The files that a peer's training leaves: its checkpoints, and the final parameters.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "app/training/training.hpp"
+#include "moshpit/moshpit.hpp"
+
+namespace moshpit {
+
+// Before hours of work and not after them: whether this peer, whose training has begun so many
+// steps, can write what `options` names, and pushes out nothing that belongs to another training.
+std::optional<Error> check_files(const TrainingOptions& options, const Peer& peer,
+                                 std::uint64_t step);
+
+// Where the parameters of a training lie that was to fill this file and has not come to its end.
+std::string unfinished(const std::string& file);
+
+// The parameters of the checkpoint, then its running statistics, as many as this model has, as raw
+// fp32. All or nothing: what was in the file stays if this fails. Otherwise nobody needs what was
+// unfinished, and it is removed. The pieces of words of a language model are in FILE.pieces then.
+bool save_parameters(const std::string& file, const Checkpoint& checkpoint, Learner& learner);
+
+// Writes the checkpoint as the options say, and beside it the pieces of words of a language model.
+Result<std::string> keep_checkpoint(const TrainingOptions& options, const Checkpoint& checkpoint,
+                                    const Learner& learner);
+
+// From the end of a checkpoint that took so long to the next one.
+Duration pause_between_checkpoints(const TrainingOptions& options, Duration took);
+
+Error not_written(const std::string& file);
+
+// A sentence on where those of a training that is over are, or how to get them. Empty if they are
+// nowhere.
+std::string where_the_parameters_are(const TrainingOptions& options);
+
+// Those that a trainer fills while it trains. One thread: that which trains.
+class TrainingFiles {
+ public:
+  // What it is given outlives this.
+  TrainingFiles(const TrainingOptions& options, const Trainer& trainer, Learner& learner);
+
+  // There is something new to keep.
+  void step_settled() { is_outdated_ = true; }
+  bool checkpoint_is_due() const;
+  // Its file.
+  Result<std::string> write_checkpoint();
+  // Of the last checkpoint that was written, if any was.
+  std::optional<std::uint64_t> step_kept() const { return step_kept_; }
+
+  // What the trainer hands out, and not the model's own memory, which may be ahead (trainer.hpp).
+  bool save(const std::string& file) const;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  const TrainingOptions& options_;
+  const Trainer& trainer_;
+  Learner& learner_;
+  Clock::time_point next_checkpoint_;
+  bool is_outdated_ = false;  // the last checkpoint
+  std::optional<std::uint64_t> step_kept_;
+};
+
+}  // namespace moshpit

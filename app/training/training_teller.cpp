@@ -1,0 +1,94 @@
+#include "app/training/training_teller.hpp"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include <unistd.h>
+
+#include "app/system/terminal.hpp"
+#include "app/training/round_events.hpp"
+#include "app/training/run_length.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto progress_every = 500ms;
+constexpr auto invite_every = 5min;
+
+}  // namespace
+
+void TrainingTeller::tell_rounds() {
+  for (const Notice& notice : peer_.poll_notices()) {
+    output_.event(round_event(notice.report));
+    isolation_.round_ended(notice.report);
+  }
+}
+
+void TrainingTeller::tell_step(const StepReport& report, const Losses& losses) const {
+  const bool of_state = averaged_at(peer_.plan(), report.step) == Averaged::state;
+  output_.event({{"event", "step"},
+                 {"peer", peer_.id().text()},
+                 {"step", report.step},
+                 {"averaged", of_state ? "state" : "change"},
+                 {"steps_given", trainer_.local_steps_given()},
+                 {"samples", losses.batches() * batch_},
+                 {"loss", losses.mean()},
+                 {"seconds", seconds(report.duration)}});
+}
+
+void TrainingTeller::tell_result(const Evaluation& test) const {
+  output_.event({{"event", "finished"},
+                 {"peer", peer_.id().text()},
+                 {"local_steps", trainer_.local_steps()},
+                 {"steps_given", trainer_.local_steps_given()},
+                 {"accuracy", test.accuracy},
+                 {"loss", test.loss}});
+  output_.say(
+      fmt::format("finished: {:.2f} % of the test data right after {} local steps of this peer",
+                  100 * test.accuracy, trainer_.local_steps()));
+}
+
+bool TrainingTeller::progress_is_due() const {
+  return Clock::now() >= last_progress_ + progress_every;
+}
+
+void TrainingTeller::tell_progress(double loss) {
+  const auto now = Clock::now();
+  const double passed = std::chrono::duration<double>(now - last_progress_).count();
+  const std::uint64_t steps = trainer_.local_steps();
+  const double speed = static_cast<double>(steps - steps_told_) * batch_ / passed;
+  peer_.publish_progress(steps, loss);
+  isolation_.look();
+  const Snapshot snapshot = peer_.snapshot();
+  output_.event({{"event", "progress"},
+                 {"peer", peer_.id().text()},
+                 {"step", snapshot.step},
+                 {"local_steps", steps},
+                 {"loss", loss},
+                 {"samples_per_second", speed},
+                 {"peers", snapshot.connected.size() + 1},
+                 {"grid", snapshot.grid.text()},
+                 {"bytes_sent", snapshot.bytes_sent}});
+  const bool together = peer_.plan().mode == TrainingMode::collective;
+  const std::uint64_t since = steps - trainer_.local_steps_given();
+  output_.say(fitting(
+      fmt::format("{}  loss {:.3f}  {:5.0f} samples/s  {} peers  grid {}  averaging step {}  {}",
+                  how_far(peer_.plan(), snapshot.step, since), loss, speed,
+                  snapshot.connected.size() + 1, snapshot.grid.text(), snapshot.step,
+                  together ? peer_.run_progress().sentence : snapshot.waiting_for),
+      STDOUT_FILENO));
+  if (now >= last_invite_ + invite_every) tell_invite();
+  last_progress_ = now;
+  steps_told_ = steps;
+}
+
+// The first one has scrolled away, and names machines that may be gone.
+void TrainingTeller::tell_invite() {
+  const Invite invite = peer_.invite();
+  if (invite.addresses.empty()) return;  // it would let nobody in
+  output_.say("others join with: " + join_command(invite, options_));
+  last_invite_ = Clock::now();
+}
+
+}  // namespace moshpit

@@ -1,0 +1,139 @@
+#include "app/training/way_back.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <cstdlib>
+#include <fcntl.h>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <mutex>
+#include <system_error>
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/hash.hpp"
+
+namespace moshpit {
+namespace {
+
+// A newcomer knows others by then.
+constexpr auto first_noted_after = std::chrono::seconds(1);
+constexpr auto noted_every = std::chrono::seconds(30);
+
+// They are tried half a second apart (peer/entrance.cpp), and there is time for so many.
+constexpr std::size_t most_noted = 25;
+
+std::string file_beside(const std::string& identity) { return identity + ".peers"; }
+
+std::string digest_of(const std::string& command) {
+  return RunId{sha256(as_bytes(command))}.text();
+}
+
+void add(const std::vector<std::string>& more, std::vector<std::string>& addresses) {
+  for (const std::string& address : more) {
+    const bool is_new = std::ranges::find(addresses, address) == addresses.end();
+    if (is_new) addresses.push_back(address);
+  }
+}
+
+// Nothing while nobody else is there: those who were there last may come back, too.
+std::optional<Invite> invite_to_all(const Peer& peer) {
+  const Snapshot now = peer.snapshot();
+  Invite invite = peer.invite();
+  if (now.connected.empty() || invite.addresses.empty()) return std::nullopt;
+  add(now.known, invite.addresses);
+  invite.addresses.resize(std::min(invite.addresses.size(), most_noted));
+  return invite;
+}
+
+}  // namespace
+
+WayBack::WayBack(const Peer& peer, std::string identity, std::string command, const Output& output)
+    : identity_(std::move(identity)) {
+  if (identity_.empty()) return;
+  const auto keep_noting = [&peer, &output, identity = identity_,
+                            command = std::move(command)](const std::stop_token& stop) {
+    std::mutex mutex;
+    std::condition_variable_any pause;
+    std::unique_lock lock(mutex);
+    auto next = first_noted_after;
+    bool written = true;
+    while (!pause.wait_for(lock, stop, next, [&] { return stop.stop_requested(); })) {
+      const auto invite = invite_to_all(peer);
+      const bool was_written =
+          std::exchange(written, !invite || note_way_back(*invite, identity, command));
+      if (was_written && !written) {
+        output.say("whom this peer knows cannot be written to " + file_beside(identity) +
+                   ": it comes back only while those live whom its invite names");
+      }
+      if (invite) next = noted_every;
+    }
+  };
+  thread_ = std::jthread(keep_noting);
+}
+
+void WayBack::forget() {
+  thread_ = std::jthread();  // ends it
+  forget_way_back(identity_);
+}
+
+void forget_way_back(const std::string& identity) {
+  std::error_code ignored;
+  if (!identity.empty()) std::filesystem::remove(file_beside(identity), ignored);
+}
+
+bool note_way_back(const Invite& invite, const std::string& identity, const std::string& command) {
+  std::string draft = file_beside(identity) + ".XXXXXX";
+  const int descriptor = mkostemp(draft.data(), O_CLOEXEC);  // nobody else may read it
+  if (descriptor < 0) return false;
+  close(descriptor);
+  std::error_code failure;
+  std::ofstream file(draft);
+  file << invite.text() << "\n" << digest_of(command) << "\n";
+  for (const std::string& address : invite.addresses) file << address << "\n";
+  file.close();
+  if (file) {
+    std::filesystem::rename(draft, file_beside(identity), failure);
+    if (!failure) return true;
+  }
+  std::filesystem::remove(draft, failure);
+  return false;
+}
+
+std::optional<Invite> last_invite(const std::string& identity) {
+  std::ifstream file(file_beside(identity));
+  std::string text;
+  if (identity.empty() || !(file >> text)) return std::nullopt;
+  auto invite = Invite::parse(text);
+  if (!invite) return std::nullopt;
+  std::string command;
+  file >> command;
+  const std::vector<std::string> addresses(std::istream_iterator<std::string>(file), {});
+  add(addresses, invite->addresses);
+  return *std::move(invite);
+}
+
+std::optional<Invite> last_invite_of(const std::string& command, const std::string& identity) {
+  std::string invite;
+  std::string digest;
+  std::ifstream file(file_beside(identity));
+  const bool is_same = file >> invite >> digest && digest == digest_of(command);
+  return is_same ? last_invite(identity) : std::nullopt;
+}
+
+bool was_in(const RunId& run, const std::string& identity) {
+  const auto last = last_invite(identity);
+  return last && last->run == run;
+}
+
+Invite with_way_back(Invite invite, const std::string& identity) {
+  const auto last = last_invite(identity);
+  if (last && last->run == invite.run) add(last->addresses, invite.addresses);
+  return invite;
+}
+
+}  // namespace moshpit

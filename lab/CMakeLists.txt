@@ -1,0 +1,30 @@
+# The program `moshpit-lab`: benchmarks, simulations and experiments.
+add_subdirectory(experiment)
+moshpit_sources(sources tests commands bench simulate experiment/runners)
+add_library(moshpit_lab_commands STATIC ${sources})
+target_link_libraries(moshpit_lab_commands PUBLIC moshpit_commands moshpit_experiment moshpit_swarm)
+moshpit_unity(moshpit_lab_commands)
+moshpit_vectorise(bench/known_sequence.cpp)
+moshpit_executable(moshpit_lab moshpit-lab main.cpp moshpit_lab_commands)
+add_dependencies(moshpit_lab moshpit_program)  # `experiment preemption` starts real peers
+if(MOSHPIT_TESTS)
+  moshpit_test(lab_test SOURCES ${tests} LINKS moshpit_lab_commands moshpit_without_torch)
+endif()
+
+# Whom `moshpit bench all-reduce` compares with: programs of their own, so that moshpit never links them. Each is built if its library
+# is there (script/setup --bench).
+function(moshpit_contender name library)
+  add_executable(moshpit_${name} bench/contenders/${name}_member.cpp bench/contest.cpp bench/known_sequence.cpp)
+  set_target_properties(moshpit_${name} PROPERTIES OUTPUT_NAME moshpit-${name})
+  target_include_directories(moshpit_${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(moshpit_${name} PRIVATE ${library})
+  add_dependencies(moshpit_lab moshpit_${name})
+endfunction()
+find_package(Gloo CONFIG QUIET)
+if(Gloo_FOUND AND NOT MOSHPIT_SANITIZE)
+  moshpit_contender(gloo gloo)
+endif()
+find_package(MPI QUIET COMPONENTS CXX)
+if(MPI_FOUND AND NOT MOSHPIT_SANITIZE)
+  moshpit_contender(mpi MPI::MPI_CXX)
+endif()

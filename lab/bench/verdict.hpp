@@ -1,0 +1,23 @@
+// Verdict: what moshpit is to reach, beside what a benchmark has just measured, in the same words
+// for everybody who runs it. The figures that are wanted stand where they are compared.
+#pragma once
+
+#include <string>
+
+#include "app/system/output.hpp"
+
+namespace moshpit {
+
+struct Verdict {
+  enum class Bound { at_most, at_least };
+
+  std::string what;  // as "times as long as gloo-ring"
+  double found = 0;
+  Bound bound = Bound::at_most;
+  double wanted = 0;
+
+  bool kept() const { return bound == Bound::at_most ? found <= wanted : found >= wanted; }
+  void tell(const Output& output) const;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,36 @@
+# The demo's model, which needs no framework, with its optimizer and learning-rate schedules.
+find_package(Eigen3 REQUIRED NO_MODULE GLOBAL)
+
+# moshpit_kernels(target source symbol)
+#   compiles `source` into `target` once for each instruction set, with the macro `symbol` naming the variant. mlp_kernels.hpp says
+#   why Eigen is renamed in each. Optimised in every build type: unoptimised matrix products are a hundred times slower, and the
+#   tests train.
+function(moshpit_kernels target source symbol)
+  set(variants portable)
+  if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
+    list(APPEND variants avx2)
+    set(avx2_options -mavx2 -mfma)
+    target_compile_definitions(${target} PRIVATE MOSHPIT_MODEL_AVX2)
+  endif()
+  foreach(variant ${variants})
+    string(TOLOWER ${symbol}_${variant} name)
+    add_library(moshpit_${name} OBJECT ${source})
+    target_include_directories(moshpit_${name} PRIVATE ${PROJECT_SOURCE_DIR})
+    target_link_libraries(moshpit_${name} PRIVATE Eigen3::Eigen)
+    target_compile_definitions(moshpit_${name} PRIVATE Eigen=Eigen_${variant} ${symbol}=${name})
+    target_compile_options(moshpit_${name} PRIVATE -O3 ${${variant}_options})
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:moshpit_${name}>)
+  endforeach()
+endfunction()
+
+moshpit_sources(sources tests ${CMAKE_CURRENT_SOURCE_DIR})
+list(FILTER sources EXCLUDE REGEX "_kernels\\.cpp$")
+add_library(moshpit_model STATIC ${sources})
+target_include_directories(moshpit_model PUBLIC ${PROJECT_SOURCE_DIR})
+target_link_libraries(moshpit_model PUBLIC moshpit_data)
+moshpit_unity(moshpit_model)
+moshpit_vectorise(sgd.cpp)
+moshpit_kernels(moshpit_model mlp_kernels.cpp MLP_KERNELS)
+if(MOSHPIT_TESTS)
+  moshpit_test(model_test SOURCES ${tests} LINKS moshpit_model)
+endif()

@@ -1,0 +1,38 @@
+# The LibTorch floor: models and text, above the adapter that shows a module as flat vectors. It is built where SentencePiece is there
+# too (script/setup --torch); nothing else needs them.
+if(NOT TARGET moshpit_torch_adapter)
+  return()
+endif()
+find_package(PkgConfig QUIET)
+if(PkgConfig_FOUND)
+  pkg_check_modules(sentencepiece QUIET IMPORTED_TARGET GLOBAL sentencepiece)
+endif()
+if(NOT sentencepiece_FOUND)
+  message(STATUS "The models of models/torch/ are left out: SentencePiece is missing (script/setup --torch)")
+  return()
+endif()
+
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+file(GLOB tests CONFIGURE_DEPENDS *_test.cpp)
+list(REMOVE_ITEM sources ${tests})
+add_library(moshpit_torch STATIC ${sources})
+target_link_libraries(moshpit_torch PUBLIC moshpit_torch_adapter moshpit_data moshpit_model PRIVATE ${CMAKE_DL_LIBS})
+# It lies beside the programs that load it; pieces.hpp says why it is apart.
+add_library(moshpit_pieces MODULE pieces/pieces.cpp)
+target_include_directories(moshpit_pieces PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(moshpit_pieces PRIVATE PkgConfig::sentencepiece)
+set_target_properties(moshpit_pieces PROPERTIES PREFIX "" OUTPUT_NAME moshpit-pieces
+                                                LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+add_dependencies(moshpit_torch moshpit_pieces)
+moshpit_precompile(moshpit_torch moshpit_torch_adapter)
+set_target_properties(moshpit_torch PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
+if(MOSHPIT_TESTS)
+  add_executable(torch_test ${tests})
+  target_link_libraries(torch_test PRIVATE moshpit_torch moshpit_swarm GTest::gtest_main)
+  set_target_properties(torch_test PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 3)
+  add_test(NAME torch_test COMMAND torch_test --gtest_brief=1)
+  # script/test --torch runs it, and no other option.
+  set_tests_properties(torch_test PROPERTIES TIMEOUT 600 LABELS torch)
+  add_test(NAME embedding_torch COMMAND ${PROJECT_SOURCE_DIR}/test/embedding/embed_torch ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER})
+  set_tests_properties(embedding_torch PROPERTIES TIMEOUT 600 LABELS torch)
+endif()

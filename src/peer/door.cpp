@@ -1,0 +1,263 @@
+#include "peer/door.hpp"
+
+#include <algorithm>
+#include <span>
+#include <system_error>
+
+#include "net/listen_address.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+// For the others to read what this peer has sent them: some round trips. Whoever is frozen is not
+// waited for longer.
+constexpr Duration leaving_takes = 1s;
+// The clock is looked at when it moves; this only bounds one wait.
+constexpr Duration clock_wait = 1h;
+// Elements of a state: fewer are hashed within a millisecond.
+constexpr std::size_t worth_a_thread = 64 * 1024;
+
+Result<Identity> open_identity(const std::string& path) {
+  if (!path.empty()) return Identity::load_or_create(path);
+  if (const auto usable = Identity::check_system(); !usable) return usable.error();
+  return Identity::ephemeral();
+}
+
+Result<std::optional<Address>> listening_address(const PeerOptions& options) {
+  if (options.outbound_only) return std::optional<Address>();
+  auto address = Address::parse(options.listen);
+  if (!address) return address.error();
+  return std::optional<Address>(*std::move(address));
+}
+
+// Of wildcards only: [::] hears all that 0.0.0.0 does, and before a single address there may be a
+// proxy that speaks IPv6.
+bool misses_ipv6(const Address& listen, const Address& advertised) {
+  const auto is_ipv6 = [](const Address& address) { return address.text().starts_with('['); };
+  return is_wildcard(listen.host) && !is_ipv6(listen) && is_ipv6(advertised);
+}
+
+// Where others dial first. Requires: it listens, unless it accepts no connections.
+Result<std::optional<Address>> advertised_address(const PeerOptions& options,
+                                                  const std::optional<Address>& listen) {
+  if (options.advertise.empty()) return std::optional<Address>();
+  if (options.outbound_only) {
+    return Error(ErrorCode::invalid_argument,
+                 "A peer that accepts no connections has no address to advertise: leave out one of "
+                 "the two.");
+  }
+  auto address = Address::parse(options.advertise);
+  if (!address) return address.error();
+  if (address->port == 0 || is_wildcard(address->host)) {
+    return Error(ErrorCode::invalid_argument,
+                 "Nobody can dial " + address->text() +
+                     ": advertise the host and the port that others see.");
+  }
+  if (misses_ipv6(*listen, *address)) {
+    return Error(ErrorCode::invalid_argument,
+                 "Nobody would reach this peer at " + address->text() + ", as " + listen->text() +
+                     " hears IPv4 only: listen at " + Address{"::", listen->port}.text() +
+                     ", which hears IPv4 too.");
+  }
+  return std::optional<Address>(*std::move(address));
+}
+
+Error out_of_means(const std::error_code& reason) {
+  return Error(ErrorCode::io, "The system has no room for another peer: " + reason.message() +
+                                  ". Close what this program no longer needs, or raise its limits: "
+                                  "'ulimit -n' for open files, 'ulimit -u' for threads.");
+}
+
+}  // namespace
+
+Peer::Door::Door(Identity identity, RunId run, Bytes secret, BandwidthLimit limit)
+    : identity_(std::move(identity)), run_(run), secret_(std::move(secret)), bandwidth_(limit) {}
+
+Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options, RunId run,
+                                                     Bytes secret) try {
+  if (!options.bandwidth.is_usable()) {
+    return Error(ErrorCode::invalid_argument,
+                 "PeerOptions::bandwidth is in bytes a second: at least " +
+                     std::to_string(BandwidthLimit::least) + ", or 0 for no limit.");
+  }
+  auto identity = open_identity(options.identity);
+  if (!identity) return identity.error();
+  auto listen = listening_address(options);
+  if (!listen) return listen.error();
+  auto advertised = advertised_address(options, *listen);
+  if (!advertised) return advertised.error();
+  std::unique_ptr<Door> door(
+      new Door(*std::move(identity), run, std::move(secret), options.bandwidth));
+  auto transport = TcpTransport::listen(door->loop_, door->identity_, *listen,
+                                        options.plaintext ? Cover::plaintext : Cover::encrypted,
+                                        door->bandwidth_);
+  if (!transport) return transport.error();
+  door->transport_ = *std::move(transport);
+  if (*advertised) door->transport_->advertise(**std::move(advertised));
+
+  Loop& loop = door->loop_.loop();
+  door->participant_.emplace(
+      loop, *door->transport_, door->identity_,
+      Membership{run, door->secret_, options.outbound_only, options.observer});
+  door->tasks_.emplace(loop);
+  door->thread_ = std::thread([&real = door->loop_] { real.run(); });
+  return door;
+} catch (const std::system_error& refusal) {  // of the system, by way of the libraries
+  return out_of_means(refusal.code());
+}
+
+Peer::Door::~Door() {
+  if (!thread_.joinable()) return;
+  hashing_ = {};
+  leave();
+  loop_.post([this] {
+    tasks_.reset();
+    participant_.reset();
+    transport_.reset();
+  });
+  loop_.stop();
+  thread_.join();
+}
+
+// None is passed over: peers that settled the same steps are to be donors of the same states.
+void Peer::Door::offer(RunState state, Offering offering) {
+  const std::lock_guard turn(offering_);
+  if (hashing_.joinable()) hashing_.join();
+  const bool apart = offering == Offering::soon && state.values.size() >= worth_a_thread;
+  if (apart && hash_apart(state)) return;
+  hash_and_offer(std::move(state), {});
+}
+
+// False if the system has no thread left.
+bool Peer::Door::hash_apart(const RunState& state) try {
+  hashing_ = std::jthread([this, state = state](const std::stop_token& stop) mutable {
+    hash_and_offer(std::move(state), stop);
+  });
+  return true;
+} catch (const std::system_error&) {
+  return false;
+}
+
+void Peer::Door::hash_and_offer(RunState state, const std::stop_token& stop) {
+  auto hashed = HashedState::unless_stopped(std::move(state.values), stop);
+  if (!hashed) return;
+  // What comes back is freed here.
+  call([&](Participant& participant) {
+    return participant.offer_state(state.step, *std::move(hashed));
+  });
+}
+
+void Peer::Door::leave() {
+  if (is_a_copy()) return;
+  const std::lock_guard turn(leaving_);
+  if (has_left_.exchange(true)) return;
+  Reply<bool> reply(false);
+  auto parted = reply.result();
+  loop_.post([&] {
+    tasks_->cancel();
+    const Time until = loop_.loop().now() + leaving_takes;
+    tasks_->spawn(deliver(std::move(reply), participant_->leave(until)));
+  });
+  parted.get();
+}
+
+void Peer::Door::member(bool started_the_run) {
+  started_the_run_ = started_the_run;
+  plan_ = call([](Participant& participant) { return participant.plan(); });
+  // Whoever joins asks at once whether there is anything to catch up with.
+  newest_step_ =
+      call([](Participant& participant) { return participant.averager().newest_step(); });
+  loop_.post([this] {
+    participant_->averager().observe(notices_);
+    tasks_->spawn(mirror_clock());
+    tasks_->spawn(participant_->follow_progress());
+  });
+}
+
+// Keeps the newest step where every thread can read it without asking the loop.
+Task<> Peer::Door::mirror_clock() {
+  Averager& averager = participant_->averager();
+  while (true) {
+    newest_step_ = averager.newest_step();
+    const Time later = loop_.loop().now() + clock_wait;
+    co_await averager.await_newer_step(newest_step_, later);
+  }
+}
+
+StepHandle Peer::Door::average(StepRequest request) {
+  if (has_left()) return StepPromise::refused(Error(ErrorCode::cancelled, "This peer has left."));
+  if (averages_.exchange(true)) {
+    return StepPromise::refused(
+        Error(ErrorCode::invalid_argument,
+              "An averaging step is under way: wait for its outcome first."));
+  }
+  // What std::function can hold is copyable, so the arguments travel in a box of their own.
+  struct Box {
+    StepRequest request;
+    StepPromise promise;
+  };
+  auto box = std::make_shared<Box>();
+  box->request = std::move(request);
+  StepHandle handle = box->promise.handle();
+  loop_.post(
+      [this, box] { tasks_->spawn(run_step(std::move(box->request), std::move(box->promise))); });
+  return handle;
+}
+
+Task<> Peer::Door::run_step(StepRequest request, StepPromise promise) {
+  if (has_left_) co_return;
+  auto outcome = co_await participant_->average(std::move(request));
+  averages_ = false;
+  promise.settle(std::move(outcome));
+}
+
+// One address of each peer, this one first; then its others, as those of a second network.
+Invite Peer::Door::invite() {
+  Invite invite{run_, secret_, {}};
+  const auto add = [&](const Address& address) {
+    if (invite.addresses.size() == Invite::most_addresses) return;
+    invite.addresses.push_back(address.text());
+  };
+  const Contact self = call([](Participant& one) { return one.network().self(); });
+  std::vector<Contact> contacts = call([](Participant& one) {
+    std::vector<Contact> others = one.network().connected_peers();
+    one.network().loop().random().shuffle(std::span(others));  // or all invites name the same few
+    return others;
+  });
+  contacts.insert(contacts.begin(), self);
+  for (const Contact& contact : contacts) {
+    if (!contact.addresses.empty()) add(contact.addresses.front());
+  }
+  for (std::size_t i = 1; i < self.addresses.size(); ++i) add(self.addresses[i]);
+  return invite;
+}
+
+Snapshot Peer::Door::snapshot() {
+  return call([](Participant& participant) {
+    const Network& network = participant.network();
+    Snapshot snapshot;
+    snapshot.id = network.id();
+    for (const Address& address : network.self().addresses) {
+      snapshot.addresses.push_back(address.text());
+    }
+    snapshot.advice = participant.advice();
+    for (const Contact& peer : network.connected_peers()) {
+      if (!network.is_observer(peer.id)) snapshot.connected.push_back(peer.id);
+    }
+    for (const Contact& peer : participant.directory().known_peers()) {
+      snapshot.known.push_back(peer.addresses.front().text());
+    }
+    snapshot.grid = participant.averager().grid();
+    snapshot.place = participant.averager().place();
+    snapshot.step = participant.averager().steps_begun();
+    snapshot.waiting_for = participant.averager().explain();
+    snapshot.bytes_sent = network.counters().bytes_sent;
+    snapshot.bytes_received = network.counters().bytes_received;
+    snapshot.download = participant.download_progress();
+    return snapshot;
+  });
+}
+
+}  // namespace moshpit

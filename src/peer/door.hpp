@@ -1,0 +1,142 @@
+// Peer::Door: the one way from the callers' threads to the loop's thread and back. It owns that
+// thread, and everything else of the peer lives on it. Callers post a function or a task and wait
+// for its result.
+#pragma once
+
+#include <atomic>
+#include <future>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "base/bytes.hpp"
+#include "loop/real_loop.hpp"
+#include "loop/task_group.hpp"
+#include "moshpit/peer.hpp"
+#include "net/identity.hpp"
+#include "net/tcp_transport.hpp"
+#include "peer/notice_board.hpp"
+#include "peer/participant.hpp"
+#include "peer/step_handle.hpp"
+
+namespace moshpit {
+
+class Peer::Door {
+ public:
+  static Result<std::unique_ptr<Door>> open(const PeerOptions& options, RunId run, Bytes secret);
+  ~Door();
+
+  // Calls function(participant) on the loop's thread and returns what it returns.
+  template <class Function>
+  auto call(Function function) {
+    using Value = decltype(function(*participant_));
+    std::packaged_task<Value()> task([&] { return function(*participant_); });
+    auto result = task.get_future();
+    loop_.post([&] { task(); });
+    return result.get();
+  }
+
+  // The same, without waiting.
+  template <class Function>
+  void tell(Function function) {
+    loop_.post([this, function = std::move(function)] { function(*participant_); });
+  }
+
+  // Runs the task make(participant, now) on the loop and returns its result, or `if_left` if the
+  // peer leaves the run before that.
+  template <class Value, class Make>
+  Value run(Value if_left, Make make) {
+    if (is_a_copy()) return if_left;
+    Reply<Value> reply(std::move(if_left));
+    auto result = reply.result();
+    loop_.post([&] {
+      Reply<Value> mine(std::move(reply));
+      if (has_left_) return;
+      tasks_->spawn(deliver(std::move(mine), make(*participant_, loop_.loop().now())));
+    });
+    return result.get();
+  }
+
+  // Whether another process opened it, and this one was forked off from that: nobody here would
+  // answer a call.
+  bool is_a_copy() const { return loop_.is_a_copy(); }
+
+  // To be called once, when the participant is a member.
+  void member(bool started_the_run);
+
+  // Whoever waits for a step or a task is told; later ones do not begin. From any thread.
+  void leave();
+  bool has_left() const { return is_a_copy() || has_left_; }
+
+  StepHandle average(StepRequest request);
+  // Hashes the state and offers it to late peers, after any that is still being hashed.
+  void offer(RunState state, Offering offering);
+  Invite invite();
+  Snapshot snapshot();
+  std::uint64_t newest_step() const { return newest_step_; }
+  NoticeBoard& notices() { return notices_; }
+  const PeerId& id() const { return identity_.id(); }
+  const RunId& run_id() const { return run_; }
+  const RunPlan& plan() const { return plan_; }
+  bool started_the_run() const { return started_the_run_; }
+  // Held by whoever downloads the state: one at a time.
+  std::mutex& downloading() { return downloading_; }
+
+ private:
+  // What a thread waits for: it is told in any case.
+  template <class Value>
+  class Reply {
+   public:
+    explicit Reply(Value otherwise)
+        : promise_(std::make_unique<std::promise<Value>>()), otherwise_(std::move(otherwise)) {}
+    Reply(Reply&&) noexcept = default;
+    ~Reply() {
+      if (promise_) tell(std::move(otherwise_));
+    }
+    std::future<Value> result() { return promise_->get_future(); }
+    void tell(Value value) { std::exchange(promise_, nullptr)->set_value(std::move(value)); }
+
+   private:
+    std::unique_ptr<std::promise<Value>> promise_;
+    Value otherwise_;
+  };
+
+  Door(Identity identity, RunId run, Bytes secret, BandwidthLimit limit);
+
+  template <class T>
+  static Task<> deliver(Reply<T> reply, Task<T> task) {
+    Task<T> running(std::move(task));  // has ended before whoever waits is told, in any case
+    auto value = co_await running;
+    reply.tell(std::move(value));
+  }
+  Task<> run_step(StepRequest request, StepPromise promise);
+  Task<> mirror_clock();
+  bool hash_apart(const RunState& state);
+  void hash_and_offer(RunState state, const std::stop_token& stop);
+
+  RealLoop loop_;
+  Identity identity_;
+  RunId run_;
+  Bytes secret_;
+  Bandwidth bandwidth_;
+  RunPlan plan_;
+  bool started_the_run_ = false;
+  std::mutex downloading_;
+  NoticeBoard notices_;
+  std::atomic<std::uint64_t> newest_step_{0};
+  std::atomic<bool> averages_{false};  // a step is under way
+  std::atomic<bool> has_left_{false};
+  std::mutex leaving_;  // whoever asks for it too waits until it is done
+  // These live on the loop's thread and are destroyed there, the last first.
+  std::unique_ptr<TcpTransport> transport_;
+  std::optional<Participant> participant_;
+  std::optional<TaskGroup> tasks_;
+  std::thread thread_;
+  std::mutex offering_;
+  std::jthread hashing_;  // ends while the loop's thread still answers it
+};
+
+}  // namespace moshpit

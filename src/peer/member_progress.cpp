@@ -1,0 +1,246 @@
+#include "peer/member_progress.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "loop/task_group.hpp"
+#include "net/reachable.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+// How often a peer looks how far the others are. Where all look everybody reads everybody's record,
+// and a few hold them, so the more there are the less often: 60 records a second, and a megabyte
+// from each holder, until that would be too seldom.
+constexpr Duration glance_a_peer = 16ms;
+constexpr Duration glance_a_pair = 270us;
+constexpr Duration shortest_glance = 250ms;
+constexpr Duration longest_glance = 5s;  // ProgressBoard believes a record for twice as long
+
+// Whoever does so much of a batch must know of the others' part itself.
+constexpr double much_of_a_batch = 0.125;
+
+// Who lost its last link without a farewell believes for so long that the others are still there.
+constexpr Duration line_is_awaited = 60s;
+
+}  // namespace
+
+MemberProgress::MemberProgress(Network& network, Directory& directory, const RunId& run,
+                               const RunPlan& plan, Averager& averager)
+    : network_(network),
+      directory_(directory),
+      plan_(plan),
+      averager_(averager),
+      standings_(network.loop(), directory, run),
+      news_(network.loop()) {
+  if (plan.mode == TrainingMode::collective) board_.emplace(plan.target_batch, network.id());
+}
+
+void MemberProgress::note_work(double samples, double samples_per_second) {
+  if (!board_) return;
+  published_ = true;
+  progress_.step = averager_.steps_begun();
+  progress_.samples = samples;
+  progress_.samples_per_second = samples_per_second;
+  board_->hear(network_.id(), WorkDone{progress_.step, samples, samples_per_second},
+               network_.loop().now());
+}
+
+RunProgress MemberProgress::of_the_batch() {
+  if (!board_) return {};
+  const auto all = board_->estimate(averager_.steps_begun(), network_.loop().now());
+  return {all.samples, all.target,    all.samples_per_second,
+          all.peers,   all.reached(), looks() ? all.sentence() : "others watch the batch"};
+}
+
+void MemberProgress::hand_over() {
+  if (board_) board_->begin(network_.loop().now());
+}
+
+void MemberProgress::step_ended(const StepReport& report) {
+  auto& all = progress_.lost;
+  for (const RoundReport& round : report.rounds) {
+    for (const LostPeer& lost : round.lost) all.push_back({lost.peer, report.step, lost.reason});
+  }
+  if (all.size() > Progress::most_lost) {
+    all.erase(all.begin(), all.end() - Progress::most_lost);
+  }
+}
+
+// Whether it falls to this peer to see how far the others are.
+bool MemberProgress::looks() {
+  Loop& loop = network_.loop();
+  if (board_ && progress_.samples > much_of_a_batch * plan_.target_batch) return true;
+  return lookout_.looks(averager_.peers_there(), loop.now(), loop.random());
+}
+
+Task<> MemberProgress::follow() {
+  while (true) {
+    news_.reset();
+    if (published_) co_await tell();
+    if (board_) co_await watch_the_batch();
+    const double peers = averager_.peers_there();
+    const Duration quiet = board_ ? pause_in_step() : Standings::lives(peers) / 2;
+    const Duration busy = board_ ? pause_between_glances() : Standings::told_every(peers);
+    const Time again = network_.loop().now() + quiet;
+    co_await network_.loop().sleep_for(busy);
+    co_await news_.wait_until(again);
+  }
+}
+
+// Whoever does not look hears from those who do when the step begins.
+Task<> MemberProgress::watch_the_batch() {
+  if (!looks()) {
+    board_->forget_others();
+    co_return;
+  }
+  const auto standings = co_await standings_.most(places());
+  for (const Standing& standing : standings) hear_of_work(standing);
+}
+
+// Peers of a collective run tell one another how far they are four times in what is left of a step,
+// so that the estimate at its end is fresh.
+Duration MemberProgress::pause_in_step() {
+  const auto estimate = board_->estimate(averager_.steps_begun(), network_.loop().now());
+  const Duration quarter = estimate.left().value_or(longest_glance) / 4;
+  return std::clamp(quarter, pause_between_glances(), longest_glance);
+}
+
+Duration MemberProgress::pause_between_glances() const {
+  // The directory does not know of those who accept no connections.
+  const std::size_t most = std::max(directory_.estimated_peers(), standings_.seen());
+  const auto peers = static_cast<std::int64_t>(most);
+  const Duration bearable = std::max(peers * glance_a_peer, peers * peers * glance_a_pair);
+  return std::clamp(bearable, shortest_glance, longest_glance);
+}
+
+void MemberProgress::hear_of_work(const Standing& standing) {
+  if (standing.member.id == network_.id()) return;
+  const Progress& progress = standing.progress;
+  if (progress.left) return board_->left(standing.member.id);
+  board_->hear(standing.member.id,
+               WorkDone{progress.step, progress.samples, progress.samples_per_second},
+               network_.loop().now());
+}
+
+void MemberProgress::publish(std::uint64_t local_steps, double loss) {
+  published_ = true;
+  progress_.local_steps = local_steps;
+  progress_.loss = loss;
+  if (!board_) news_.set();  // peers of a collective run tell one another often enough
+}
+
+void MemberProgress::note_state(const StateOffer& offer) {
+  progress_.state_step = offer.step;
+  std::memcpy(&progress_.state_digest, offer.state.data(), sizeof(progress_.state_digest));
+  if (published_ && !board_) news_.set();
+}
+
+Task<> MemberProgress::tell() {
+  // The work that a peer of a collective run tells of belongs to the step at which it was noted.
+  if (!board_) progress_.step = std::max(progress_.step, averager_.steps_begun());
+  progress_.place = averager_.place();
+  const Duration lives = Standings::lives(averager_.peers_there());
+  return standings_.tell(network_.id(), progress_, places(), lives);
+}
+
+Task<> MemberProgress::say_farewell(Time deadline) {
+  if (!published_) co_return;
+  progress_.left = true;
+  TaskGroup farewell(network_.loop());
+  farewell.spawn(tell());
+  co_await farewell.join_until(deadline);
+}
+
+// The first who sees that all are there goes on, and the others hear of it.
+Task<bool> MemberProgress::meet(std::uint64_t step, Time deadline) {
+  progress_.step = step;
+  averager_.call_to(step);
+  Time tell_again = network_.loop().now();
+  while (averager_.newest_step() <= step) {
+    if (network_.loop().now() >= tell_again) {
+      co_await tell();
+      tell_again = network_.loop().now() + Standings::lives(averager_.peers_there()) / 2;
+    }
+    if (must_see_all_come() && !may_be_cut_off()) {
+      const bool all = co_await everybody_is_at(step);
+      if (all && !may_be_cut_off()) co_return true;
+    }
+    const Time now = network_.loop().now();
+    if (now >= deadline) co_return false;
+    const Time again = std::min(deadline, now + pause_between_glances());
+    co_await averager_.await_newer_step(step, again);
+  }
+  co_return true;
+}
+
+// Whoever sees that all have come begins the next step, and the others hear of it. Where that is
+// the very step to which all were called, it is no news, and each must see for itself.
+bool MemberProgress::must_see_all_come() {
+  return plan_.mode != TrainingMode::moshpit_sgd || looks();
+}
+
+// To whoever has lost its own line everybody seems to have left.
+bool MemberProgress::may_be_cut_off() {
+  const auto since = network_.cut_off_since();
+  return network_.seems_without_line() && network_.loop().now() - *since < line_is_awaited;
+}
+
+// As long as anybody is awaited, a glance tells. Whoever else is behind and has no link may have
+// left.
+Task<bool> MemberProgress::everybody_is_at(std::uint64_t step) {
+  const auto awaited = [&](const Standing& standing) { return is_awaited(standing, step); };
+  const auto most = co_await standings_.most(places());
+  if (std::ranges::any_of(most, awaited)) co_return false;
+  const auto all = co_await standings_.all(places());
+  if (std::ranges::any_of(all, awaited) || is_read_in_vain(all)) co_return false;
+  std::vector<Contact> behind;
+  for (const Standing& standing : all) {
+    if (is_behind(standing, step)) behind.push_back(standing.member);
+  }
+  const std::size_t count = behind.size();
+  const auto missing = co_await missing_among(network_, std::move(behind));
+  co_return missing.size() == count;
+}
+
+// Where not even the record of this peer is found, those of others may be missing too. Unless there
+// is nobody left who could hold one.
+bool MemberProgress::is_read_in_vain(const std::vector<Standing>& standings) const {
+  const auto is_own = [this](const Standing& one) { return one.member.id == network_.id(); };
+  return std::ranges::none_of(standings, is_own) && network_.connected_to_anybody();
+}
+
+// Whether somebody lives who accepts no connections and has no link here, its record tells for as
+// long as it stands.
+bool MemberProgress::is_awaited(const Standing& standing, std::uint64_t step) const {
+  const Contact& member = standing.member;
+  const bool seems_there = network_.connected(member.id) || member.addresses.empty();
+  return is_behind(standing, step) && seems_there;
+}
+
+bool MemberProgress::is_behind(const Standing& standing, std::uint64_t step) const {
+  const Progress& progress = standing.progress;
+  return !progress.left && progress.step < step && standing.member.id != network_.id();
+}
+
+Task<std::vector<MemberStatus>> MemberProgress::members() {
+  const auto standings = co_await standings_.all(places());
+  std::vector<MemberStatus> members;
+  for (const Standing& standing : standings) {
+    const Progress& progress = standing.progress;
+    if (progress.left) continue;
+    MemberStatus status{standing.member.id, progress.step,       progress.local_steps,
+                        progress.loss,      progress.place,      {},
+                        progress.lost,      progress.state_step, progress.state_digest};
+    for (const Address& address : standing.member.addresses) {
+      status.addresses.push_back(address.text());
+    }
+    members.push_back(std::move(status));
+  }
+  co_return members;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,80 @@
+// MemberProgress: how far the members of a run are. Tells them of this one, hears of theirs, and
+// calls all to a step. One thread: the loop's.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "average/averager.hpp"
+#include "average/lookout.hpp"
+#include "directory/directory.hpp"
+#include "loop/event.hpp"
+#include "loop/task.hpp"
+#include "moshpit/peer.hpp"
+#include "net/network.hpp"
+#include "peer/progress_board.hpp"
+#include "peer/standings.hpp"
+#include "wire/train_messages.hpp"
+
+namespace moshpit {
+
+class MemberProgress {
+ public:
+  // All but the run outlive it.
+  MemberProgress(Network& network, Directory& directory, const RunId& run, const RunPlan& plan,
+                 Averager& averager);
+
+  // To be told by follow(), which takes the latest if this is called often.
+  void publish(std::uint64_t local_steps, double loss);
+  // The newest state that this peer offers.
+  void note_state(const StateOffer& offer);
+  // What a peer of a collective run has done since it last handed over work, and what all have.
+  void note_work(double samples, double samples_per_second);
+  RunProgress of_the_batch();
+  // The work of all goes into a step now.
+  void hand_over();
+  // The others hear of whom it lost.
+  void step_ended(const StepReport& report);
+
+  // Without end: goes on telling the others what was published, however long a batch lasts, and in
+  // a collective run what work was noted, and hears of theirs.
+  Task<> follow();
+  Task<std::vector<MemberStatus>> members();
+
+  // Calls everybody to this step of the run's clock, and waits until all have come to it who
+  // published progress and can be reached, or until somebody has gone on from it. False if the
+  // deadline came first.
+  Task<bool> meet(std::uint64_t step, Time deadline);
+
+  // Others look for who is there, and need not find out by themselves that this peer is not.
+  Task<> say_farewell(Time deadline);
+
+ private:
+  Task<> tell();
+  Duration pause_in_step();
+  Duration pause_between_glances() const;
+  bool looks();
+  Task<> watch_the_batch();
+  void hear_of_work(const Standing& standing);
+  bool must_see_all_come();
+  bool may_be_cut_off();
+  Task<bool> everybody_is_at(std::uint64_t step);
+  bool is_read_in_vain(const std::vector<Standing>& standings) const;
+  bool is_behind(const Standing& standing, std::uint64_t step) const;
+  bool is_awaited(const Standing& standing, std::uint64_t step) const;
+  std::uint64_t places() const { return averager_.grid().places(); }
+
+  Network& network_;
+  Directory& directory_;
+  const RunPlan& plan_;
+  Averager& averager_;
+  Standings standings_;
+  std::optional<ProgressBoard> board_;  // of a collective run
+  Lookout lookout_;
+  bool published_ = false;
+  Progress progress_;  // to be told
+  Event news_;         // some of it has not been
+};
+
+}  // namespace moshpit

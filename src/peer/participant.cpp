@@ -1,0 +1,220 @@
+#include "peer/participant.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Claims on a place come to rest in a second; a newcomer that cannot wait takes the cell that it
+// has. Once steps have begun the cells fill and empty at every round anyway, and a newcomer only
+// looks around.
+constexpr Duration placing_takes = 3s;
+constexpr Duration placing_takes_later = 300ms;
+
+// The clock is looked at when it moves; this only bounds one wait.
+constexpr Duration clock_wait = 1h;
+
+Error not_in_time(const DownloadProgress& progress) {
+  return Error(ErrorCode::unreachable, "The run's state did not come in time. " +
+                                           progress.sentence +
+                                           " Try again: what is here need not come again.");
+}
+
+bool averaged_nothing(const StepReport& report) {
+  const auto averaged = [](const RoundReport& round) {
+    return round.outcome == RoundOutcome::averaged;
+  };
+  return !report.rounds.empty() && std::ranges::none_of(report.rounds, averaged);
+}
+
+}  // namespace
+
+Participant::Participant(Loop& loop, Transport& transport, const Credentials& credentials,
+                         Membership membership)
+    : run_(membership.run),
+      network_(loop, transport, credentials, std::move(membership)),
+      dial_back_(network_),
+      directory_(network_),
+      donor_(network_, directory_, donors_key()),
+      keeps_up_(loop) {}
+
+void Participant::found(RunPlan plan, std::optional<std::uint64_t> place, std::uint64_t steps_begun,
+                        bool observer) {
+  become_member(std::move(plan));
+  averager_->learn_clock(steps_begun);
+  place_ = place;
+  if (!observer) averager_->take_place(place_);
+  dial_back_.watch();  // nobody is there yet who could be asked
+}
+
+void Participant::become_member(RunPlan plan) {
+  const bool nothing_but_states = plan.mode == TrainingMode::moshpit_sgd;
+  AveragerOptions options{run_, plan.grid, plan.largest_group, plan.weight_limit};
+  options.state_codec = nothing_but_states ? plan.codec : plan.state_codec;
+  options.change_codec = plan.codec;
+  averager_.emplace(network_, directory_, std::move(options));
+  plan_ = std::move(plan);
+  progress_.emplace(network_, directory_, run_, *plan_, *averager_);
+  donor_.offer_plan([this] {
+    return PlanAnswer{*plan_, averager_->steps_over(), averager_->shapes()};
+  });
+  donor_.share_line([this] { return averager_->line_in_use(); });
+}
+
+Task<Result<void>> Participant::join(Application application, Time deadline) {
+  Entrance entrance(network_, dial_back_, directory_);
+  auto answer = co_await entrance.enter(application, deadline);
+  if (!answer) co_return answer.error();
+  co_await dial_back_.settle(deadline);
+  become_member(answer->plan);
+  averager_->learn_clock(answer->clock);
+  averager_->learn_shapes(answer->shapes);
+  place_ = application.place;
+  if (!application.observer) co_await take_place(deadline);
+  co_return Result<void>();
+}
+
+// Steps may have begun since this peer was told where the run is, or while it downloaded.
+Task<> Participant::take_place(Time deadline) {
+  averager_->learn_clock(averager_->steps_over());
+  averager_->take_place(place_);
+  const Time rest =
+      std::min(deadline, network_.loop().now() +
+                             (averager_->steps_begun() == 0 ? placing_takes : placing_takes_later));
+  co_await averager_->placed(rest);
+}
+
+// While steps go on without it, a newcomer that downloads stands nowhere: its group would wait.
+Task<Result<RunState>> Participant::download_state(Time deadline, OwnState* own) {
+  const bool stood = averager_->newest_step() > 0 && averager_->give_up_place();
+  auto state = co_await fetch_state(deadline, own);
+  if (stood && averager_->is_without_place()) co_await take_place(deadline);
+  co_return state;
+}
+
+Task<Result<RunState>> Participant::fetch_state(Time deadline, OwnState* own) {
+  if (!catch_up_ || catch_up_->is_old()) {
+    Download download(network_.loop().now(), plan_->elements);
+    if (own != nullptr) download.begin_with(std::move(*own));
+    catch_up_.emplace(network_, directory_, donors_key(), std::move(download));
+  }
+  const bool complete = co_await catch_up_->run(deadline);
+  if (complete) co_return take_state();
+  const DownloadProgress progress = catch_up_->download().progress();
+  if (progress.bytes_received == 0) catch_up_.reset();  // with its copy of what was here
+  co_return not_in_time(progress);
+}
+
+Result<RunState> Participant::take_state() {
+  RunState state = catch_up_->download().take();
+  averager_->learn_clock(state.step);
+  return state;
+}
+
+std::optional<Download> Participant::take_unfinished_download() {
+  if (!catch_up_ || catch_up_->download().was_taken()) return std::nullopt;
+  Download unfinished = std::move(catch_up_->download());
+  catch_up_.reset();
+  return unfinished;
+}
+
+std::optional<DownloadProgress> Participant::download_progress() const {
+  if (!catch_up_) return std::nullopt;
+  return catch_up_->download().progress();
+}
+
+std::vector<HashedState> Participant::offer_state(std::uint64_t step, HashedState state) {
+  std::vector<HashedState> unneeded = donor_.offer(step, std::move(state));
+  if (progress_) progress_->note_state(donor_.newest());
+  return unneeded;
+}
+
+Task<StepOutcome> Participant::average(StepRequest request) {
+  const bool next = request.step == 0;
+  if (next && keeps_up_.running() == 0) {
+    most_left_out_ *= 2;  // it had not stopped: it averages that seldom
+    keeps_up_.spawn(keep_up());
+  }
+  const bool may_be_late = next || (!request.unhurried && averager_->newest_step() >= request.step);
+  StepRequest again = request;
+  again.values = {};  // come back with the outcome
+  again.content = 0;
+  again.step = 0;
+  auto outcome = co_await average_once(std::move(request));
+  if (!may_be_late || !averaged_nothing(outcome.report)) co_return outcome;
+  // Who names a step trains beside it, comes late by nature, and must not call the others to the
+  // next one: it is there when they begin.
+  if (!next) co_await await_next_step(outcome.report.step);
+  const std::uint64_t newest = averager_->newest_step();
+  const bool is_called = !next && is_last(newest);
+  if (newest <= outcome.report.step || is_called) co_return outcome;
+  again.values = std::move(outcome.values);
+  auto with_the_others = co_await average_once(std::move(again));
+  co_return with_the_others;
+}
+
+// To the last step of the run all who train are called.
+bool Participant::is_last(std::uint64_t step) const {
+  return plan_->steps > 0 && step >= plan_->steps;
+}
+
+Task<> Participant::await_next_step(std::uint64_t step) {
+  if (is_last(step + 1) || !averager_->anybody_there()) co_return;
+  const Time until = network_.loop().now() + averager_->for_latecomers();
+  co_await averager_->await_newer_step(step, until);
+}
+
+// Who averages now and then, and leaves out a step that others make, would come to a step that is
+// over the next time, and so on for ever. Ends when this peer seems to have stopped.
+Task<> Participant::keep_up() {
+  Loop& loop = network_.loop();
+  int left_out = 0;
+  while (left_out < most_left_out_) {
+    const std::uint64_t begun = averager_->steps_begun();
+    const Time later = loop.now() + clock_wait;
+    co_await averager_->await_newer_step(begun, later);
+    const std::uint64_t newest = averager_->newest_step();
+    if (newest <= begun) continue;
+    const Time over = loop.now() + Patience::first_round_waits();
+    co_await averager_->await_newer_step(newest, over);
+    left_out = averager_->leave_out(newest) ? left_out + 1 : 0;
+  }
+}
+
+Task<StepOutcome> Participant::average_once(StepRequest request) {
+  if (request.rounds == 0) request.rounds = plan_->rounds;
+  request.step = averager_->coming_step(request.step);
+  if (averaged_at(*plan_, request.step) != request.what) {
+    StepOutcome elsewhere;
+    elsewhere.report.step = request.step;
+    co_return elsewhere;
+  }
+  progress_->hand_over();
+  auto outcome = co_await averager_->step(std::move(request));
+  progress_->step_ended(outcome.report);
+  for (const RoundReport& round : outcome.report.rounds) {
+    for (const PeerId& member : round.members) donor_.is_level(member);
+  }
+  // Where nobody works beside an averaging step, work begins again now.
+  if (plan_->overlap == 0) progress_->hand_over();
+  co_return outcome;
+}
+
+Task<bool> Participant::leave(Time deadline) {
+  const Time now = network_.loop().now();
+  const Time told = now + (deadline - now) / 4;
+  if (progress_) co_await progress_->say_farewell(told);
+  const bool parted = co_await network_.leave(deadline);
+  co_return parted;
+}
+
+DirectoryKey Participant::donors_key() const {
+  return DirectoryKey{Hasher().add(run_.bytes).add(as_bytes("states")).digest()};
+}
+
+}  // namespace moshpit

@@ -1,0 +1,108 @@
+// Participant: one peer's part in a run, put together from the floors below over any loop and
+// transport. The real Peer and the simulated hosts run exactly this. One thread: the loop's.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "average/averager.hpp"
+#include "directory/kademlia.hpp"
+#include "loop/task.hpp"
+#include "loop/task_group.hpp"
+#include "moshpit/peer.hpp"
+#include "net/dial_back.hpp"
+#include "net/network.hpp"
+#include "peer/entrance.hpp"
+#include "peer/member_progress.hpp"
+#include "transfer/catch_up.hpp"
+#include "transfer/donor.hpp"
+#include "transfer/download.hpp"
+#include "transfer/hashed_state.hpp"
+#include "wire/train_messages.hpp"
+
+namespace moshpit {
+
+class Participant {
+ public:
+  Participant(Loop& loop, Transport& transport, const Credentials& credentials,
+              Membership membership);
+
+  // Begins the run as its first member. An observer takes no place on the grid.
+  void found(RunPlan plan, std::optional<std::uint64_t> place, std::uint64_t steps_begun = 0,
+             bool observer = false);
+
+  // Becomes a member: link, plan, directory, place on the grid.
+  Task<Result<void>> join(Application application, Time deadline);
+
+  // From all who give the newest state, as soon as somebody does. If the deadline comes first, the
+  // next call goes on with what is here. What it has in common with `own`, if there is any, does
+  // not travel; that is taken over.
+  Task<Result<RunState>> download_state(Time deadline, OwnState* own = nullptr);
+  // Of the last or present download_state(); nothing if that brought nothing.
+  std::optional<DownloadProgress> download_progress() const;
+  // What a download that was given up has left here, which may be as large as the model: it is for
+  // the caller's thread to free. Requires: none is under way.
+  std::optional<Download> take_unfinished_download();
+  // As Donor::offer().
+  std::vector<HashedState> offer_state(std::uint64_t step, HashedState state);
+  std::size_t states_offered() const { return donor_.states(); }
+
+  // One averaging step. An outcome without rounds if the run has come to a step that averages
+  // something else (averaged_at): what to average must be chosen anew then.
+  // Without a step's number the next one that others come to, too.
+  Task<StepOutcome> average(StepRequest request);
+
+  // How far the members are: as the functions of MemberProgress.
+  void publish(std::uint64_t local_steps, double loss) { progress_->publish(local_steps, loss); }
+  void note_work(double samples, double samples_per_second) {
+    progress_->note_work(samples, samples_per_second);
+  }
+  RunProgress run_progress() { return progress_->of_the_batch(); }
+  Task<> follow_progress() { return progress_->follow(); }
+  Task<std::vector<MemberStatus>> members() { return progress_->members(); }
+  Task<bool> meet(std::uint64_t step, Time deadline) { return progress_->meet(step, deadline); }
+
+  // Goes once the others have read what this peer has sent them, at the deadline at the latest.
+  Task<bool> leave(Time deadline);
+
+  // Requires: found() or a successful join().
+  const RunPlan& plan() const { return *plan_; }
+  Averager& averager() { return *averager_; }
+  const Averager& averager() const { return *averager_; }
+  bool is_member() const { return averager_.has_value(); }
+  // Why others cannot connect to this peer and what to do about it; empty unless they cannot.
+  std::string advice() const { return dial_back_.advice(); }
+  Network& network() { return network_; }
+  const Network& network() const { return network_; }
+  KademliaDirectory& directory() { return directory_; }
+
+ private:
+  Task<> take_place(Time deadline);
+  Task<StepOutcome> average_once(StepRequest request);
+  Task<> await_next_step(std::uint64_t step);
+  bool is_last(std::uint64_t step) const;
+  Task<> keep_up();
+  Task<Result<RunState>> fetch_state(Time deadline, OwnState* own);
+  void become_member(RunPlan plan);
+  Result<RunState> take_state();
+  DirectoryKey donors_key() const;
+
+  RunId run_;
+  Network network_;
+  DialBack dial_back_;
+  KademliaDirectory directory_;
+  Donor donor_;
+  std::optional<CatchUp> catch_up_;  // the last or present one
+  std::optional<RunPlan> plan_;
+  std::optional<Averager> averager_;
+  std::optional<MemberProgress> progress_;
+  std::optional<std::uint64_t> place_;  // that it was told to take
+  // Who leaves out so many steps in a row has stopped, and the others wait for it at each of them.
+  int most_left_out_ = 2;
+  TaskGroup keeps_up_;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,225 @@
+#include "moshpit/peer.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <fmt/format.h>
+#include <utility>
+
+#include "base/entropy.hpp"
+#include "codec/finite.hpp"
+#include "net/identity.hpp"
+#include "peer/door.hpp"
+#include "peer/listening.hpp"
+#include "wire/plan_check.hpp"
+#include "wire/train_messages.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration joining_takes = 15s;  // peer.hpp, join_run
+// Others dial whoever has been away for long once in 64 s (routing_table.cpp). It sees that when it
+// has tried all addresses that it knows.
+constexpr Duration coming_back_takes = 90s;
+
+// Whoever says Duration::max() means for ever, and not the beginning of time.
+Time after(Time now, Duration patience) {
+  return now + std::min<Duration>(patience, std::chrono::hours(24 * 365));
+}
+
+Error left() { return Error(ErrorCode::cancelled, "The peer has left the run."); }
+
+Result<std::vector<Address>> parse_addresses(const std::vector<std::string>& texts) {
+  std::vector<Address> addresses;
+  for (const std::string& text : texts) {
+    auto address = Address::parse(text);
+    if (!address) return address.error();
+    addresses.push_back(*std::move(address));
+  }
+  return addresses;
+}
+
+std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options) {
+  if (!options.place || *options.place < plan.grid.places()) return std::nullopt;
+  return Error(ErrorCode::invalid_argument, "Place " + std::to_string(*options.place) +
+                                                " is not on the grid " + plan.grid.text() +
+                                                ": choose one from 0 to " +
+                                                std::to_string(plan.grid.places() - 1) + ".");
+}
+
+std::optional<Error> check_entrance(const PeerOptions& options) {
+  if (!options.outbound_only || !options.advertise.empty()) return std::nullopt;
+  return Error(ErrorCode::invalid_argument,
+               "Nobody could join a run whose first peer accepts no connections: start it where "
+               "others can connect, and join from here.");
+}
+
+std::optional<Error> check_length(const RunPlan& plan, const Values& state) {
+  if (state.size() == plan.elements) return std::nullopt;
+  return Error(ErrorCode::invalid_argument,
+               fmt::format("The state at hand has {} values, and that of this run has {}.",
+                           state.size(), plan.elements));
+}
+
+std::optional<Error> check_request(const RunPlan& plan, const StepRequest& request) {
+  const std::uint64_t length = request.what == Averaged::state ? plan.elements : plan.changes;
+  if (request.values.size() != length) {
+    return Error(ErrorCode::invalid_argument, "This run averages " + std::to_string(length) +
+                                                  " values in such a step, and not " +
+                                                  std::to_string(request.values.size()) + ".");
+  }
+  if (!(request.weight >= 0 && request.weight <= plan.weight_limit)) {
+    return Error(ErrorCode::invalid_argument,
+                 "A weight is at least 0 and at most the weight limit of the run.");
+  }
+  if (request.rounds > rounds_limit) {
+    return Error(ErrorCode::invalid_argument,
+                 "A step has at most " + std::to_string(rounds_limit) + " rounds.");
+  }
+  if (all_finite(request.values)) return std::nullopt;
+  return Error(ErrorCode::invalid_argument,
+               "The vector holds values that are not finite: leave this step out, or mend them.");
+}
+
+}  // namespace
+
+bool StepHandle::ready() const {
+  const std::lock_guard lock(shared_->mutex);
+  return shared_->outcome.has_value();
+}
+
+Result<StepOutcome> StepHandle::wait() {
+  std::unique_lock lock(shared_->mutex);
+  shared_->settled.wait(lock, [this] { return shared_->outcome.has_value(); });
+  return std::exchange(*shared_->outcome,
+                       Error(ErrorCode::cancelled, "This outcome was taken already."));
+}
+
+Peer::Peer(std::unique_ptr<Door> door) : door_(std::move(door)) {}
+Peer::Peer(Peer&&) noexcept = default;
+// A process that was forked off has a copy of the peer and none of its threads: what the copy holds
+// is left to the end of that process.
+Peer::~Peer() {
+  if (door_ && door_->is_a_copy()) static_cast<void>(door_.release());
+}
+
+Peer& Peer::operator=(Peer&& other) noexcept {
+  if (this == &other) return *this;
+  const Peer before(std::move(*this));
+  door_ = std::move(other.door_);
+  return *this;
+}
+
+Result<Peer> Peer::start_run(RunPlan plan, PeerOptions options, std::uint64_t steps_begun) {
+  if (auto problem = problem_with(plan)) return *std::move(problem);
+  if (auto problem = check_place(plan, options)) return *std::move(problem);
+  if (auto problem = check_entrance(options)) return *std::move(problem);
+  if (const auto usable = Identity::check_system(); !usable) return usable.error();
+  Bytes secret(Invite::secret_size);
+  fill_unpredictably(secret);
+  const RunId run = name_of_run(plan, secret);
+  options.listen = where_to_listen(options, nullptr);
+  auto door = Door::open(options, run, std::move(secret));
+  if (!door) return door.error();
+  (*door)->call([&](Participant& participant) {
+    participant.found(std::move(plan), options.place, steps_begun, options.observer);
+  });
+  (*door)->member(true);
+  return Peer(*std::move(door));
+}
+
+Result<Peer> Peer::join_run(const Invite& invite, std::string model, std::uint64_t elements,
+                            PeerOptions options) {
+  auto addresses = parse_addresses(invite.addresses);
+  if (!addresses) return addresses.error();
+  options.listen = where_to_listen(options, &invite);
+  auto door = Door::open(options, invite.run, invite.secret);
+  if (!door) return door.error();
+  Application application{.addresses = *std::move(addresses),
+                          .model = std::move(model),
+                          .elements = elements,
+                          .place = options.place,
+                          .observer = options.observer,
+                          .comes_back = options.comes_back,
+                          .invite = invite};
+  const Duration patience = options.comes_back ? coming_back_takes : joining_takes;
+  const auto joined = (*door)->run<Result<void>>(left(), [&](Participant& participant, Time now) {
+    return participant.join(std::move(application), now + patience);
+  });
+  if (!joined) return joined.error();
+  (*door)->member(false);
+  return Peer(*std::move(door));
+}
+
+void Peer::leave() { door_->leave(); }
+bool Peer::has_left() const { return door_->has_left(); }
+
+const PeerId& Peer::id() const { return door_->id(); }
+const RunId& Peer::run() const { return door_->run_id(); }
+const RunPlan& Peer::plan() const { return door_->plan(); }
+bool Peer::started_the_run() const { return door_->started_the_run(); }
+Invite Peer::invite() const { return door_->invite(); }
+Snapshot Peer::snapshot() const { return door_->snapshot(); }
+std::uint64_t Peer::newest_step() const { return door_->newest_step(); }
+std::vector<Notice> Peer::poll_notices() { return door_->notices().take(); }
+std::uint64_t Peer::notices_dropped() const { return door_->notices().dropped(); }
+
+StepHandle Peer::average(StepRequest request) {
+  auto problem = check_request(plan(), request);
+  return problem ? StepPromise::refused(*std::move(problem)) : door_->average(std::move(request));
+}
+
+Result<void> Peer::offer_state(RunState state, Offering offering) {
+  if (auto problem = check_length(plan(), state.values)) return *std::move(problem);
+  door_->offer(std::move(state), offering);
+  // Whoever has a state to give goes on without the one that it did not get in time.
+  const std::unique_lock nobody_downloads(door_->downloading(), std::try_to_lock);
+  // What comes back is freed here.
+  door_->call([&](Participant& participant) {
+    return nobody_downloads ? participant.take_unfinished_download() : std::nullopt;
+  });
+  return {};
+}
+
+Result<RunState> Peer::download_state(Duration patience, Values own) {
+  std::optional<OwnState> known;
+  if (!own.empty()) {
+    if (auto problem = check_length(plan(), own)) return *std::move(problem);
+    known.emplace(own);
+  }
+  const std::lock_guard turn(door_->downloading());
+  return door_->run<Result<RunState>>(left(), [&](Participant& participant, Time now) {
+    return participant.download_state(after(now, patience), known ? &*known : nullptr);
+  });
+}
+
+void Peer::publish_progress(std::uint64_t local_steps, double loss) {
+  door_->tell([=](Participant& participant) { participant.publish(local_steps, loss); });
+}
+
+void Peer::note_work(double samples, double samples_per_second) {
+  door_->tell(
+      [=](Participant& participant) { participant.note_work(samples, samples_per_second); });
+}
+
+void Peer::works_for(Duration duration) {
+  door_->tell([duration](Participant& participant) { participant.averager().works_for(duration); });
+}
+
+RunProgress Peer::run_progress() const {
+  return door_->call([](Participant& participant) { return participant.run_progress(); });
+}
+
+bool Peer::meet(std::uint64_t step, Duration patience) {
+  return door_->run(false, [step, patience](Participant& participant, Time now) {
+    return participant.meet(step, after(now, patience));
+  });
+}
+
+std::vector<MemberStatus> Peer::members() const {
+  return door_->run(std::vector<MemberStatus>(),
+                    [](Participant& participant, Time) { return participant.members(); });
+}
+
+}  // namespace moshpit

@@ -1,0 +1,206 @@
+#include "transfer/donor.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+// A newcomer that was told of a state asks for it at once, or takes another one.
+constexpr Duration offer_stands = 10s;
+// One that has begun with it may have lost its line. If it asks for nothing more in this time, it
+// is through or gone.
+constexpr Duration download_pause = 60s;
+
+// The newest, and those of newcomers that came at two steps before: each is as large as the model.
+constexpr std::size_t states_kept = 3;
+
+// How soon a piece that waits for its turn sees that the rounds are over.
+constexpr Duration glance = 100ms;
+
+// A piece is copied into the queue of a link when so little waits there: the link does not rest,
+// and a peer that reads slowly does not make this one hold its pieces.
+constexpr std::size_t queued_at_most = largest_state_piece;
+
+// No newcomer waits for a piece for longer: its link is dead by then (net/pulse.hpp), or so slow
+// that another donor serves it.
+constexpr Duration longest_queue = 60s;
+
+// Pieces that one newcomer waits for at a time. It asks for at most sixteen ahead
+// (transfer/download.cpp), and may have come back over another link.
+constexpr std::size_t waiting_limit = 64;
+
+// Who stands as donor is asked what it has at the moment, so a record may be old. In a large run
+// about so many stand, each time others, as drawn by lot: the next newcomer misses nobody, and
+// those who hold the key are not asked by everybody.
+constexpr Duration record_renewed = 20s;
+constexpr std::size_t enough_records = 64;
+
+}  // namespace
+
+Donor::Donor(Network& network, Directory& directory, DirectoryKey key)
+    : network_(network),
+      directory_(directory),
+      key_(key),
+      offers_something_(network.loop()),
+      tasks_(network.loop()) {
+  network_.serve(Protocol::train, *this);
+  tasks_.spawn(announce());
+}
+
+Donor::~Donor() { network_.stop_serving(Protocol::train); }
+
+std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state) {
+  const Digest name = name_of_state(step, state.elements(), state.digests());
+  const StateOffer offer{step, state.elements(), name};
+  const auto same = std::ranges::find(states_, offer, &State::offer);
+  if (same != states_.end()) let_go_of(same);
+  states_.push_back(State{offer, std::move(state)});
+  let_go();
+  offers_something_.set();
+  return std::exchange(unneeded_, {});
+}
+
+Time Donor::State::needed_until() const {
+  if (!named_at) return Time{};
+  return *named_at + (takers.empty() ? offer_stands : download_pause);
+}
+
+void Donor::is_level(const PeerId& peer) {
+  for (State& state : states_) state.takers.erase(peer);
+}
+
+std::vector<Donor::State>::iterator Donor::let_go_of(std::vector<State>::iterator state) {
+  unneeded_.push_back(std::move(state->content));
+  return states_.erase(state);
+}
+
+// Of the states before the newest.
+void Donor::let_go() {
+  const Time now = network_.loop().now();
+  for (auto state = states_.begin(); state != states_.end() - 1;) {
+    state = state->needed_until() <= now ? let_go_of(state) : state + 1;
+  }
+  while (states_.size() > states_kept) let_go_of(least_needed());
+}
+
+// Whoever has asked for nothing lately is more likely through than away, and the next newcomer is
+// to have the newest.
+void Donor::let_go_of_idle() {
+  const auto idle = least_needed();
+  if (*idle->named_at + offer_stands < network_.loop().now()) let_go_of(idle);
+}
+
+std::vector<Donor::State>::iterator Donor::least_needed() {
+  return std::min_element(states_.begin(), states_.end() - 1,
+                          [](const State& a, const State& b) { return a.named_at < b.named_at; });
+}
+
+// The first record as soon as there is something to give. It says which state that was; whoever
+// comes asks for the newest.
+Task<> Donor::announce() {
+  co_await offers_something_.wait();  // no deadline: a peer may never offer anything
+  while (true) {
+    if (network_.loop().random().below(directory_.estimated_peers()) < enough_records) {
+      Bytes value = encode(states_.back().offer);
+      co_await directory_.publish(key_, std::move(value), record_stands);
+    }
+    co_await network_.loop().sleep_for(record_renewed);
+  }
+}
+
+Task<Bytes> Donor::answer(Contact from, Bytes question) {
+  const auto asked = decode_train_question(question);
+  if (!asked) co_return Bytes();
+  if (const auto* whole = std::get_if<ManifestQuestion>(&*asked))
+    co_return manifest(*whole, from.id);
+  if (const auto* any = std::get_if<OffersQuestion>(&*asked)) co_return offers(*any, from.id);
+  const auto* part = std::get_if<PieceQuestion>(&*asked);
+  if (!part) co_return plan_ ? encode(plan_()) : Bytes();
+  const PieceQuestion wanted = *part;
+  question = Bytes();  // whatever else was in it need not wait
+  auto bytes = co_await piece(from.id, wanted);
+  co_return std::move(bytes);
+}
+
+// One place in the queue of pieces, as long as it is needed.
+class Donor::Place {
+ public:
+  Place(std::map<PeerId, std::size_t>& waiting, const PeerId& peer)
+      : waiting_(waiting), peer_(peer) {
+    ++waiting_[peer_];
+  }
+  Place(const Place&) = delete;
+  Place& operator=(const Place&) = delete;
+  ~Place() {
+    const auto place = waiting_.find(peer_);
+    if (--place->second == 0) waiting_.erase(place);
+  }
+
+ private:
+  std::map<PeerId, std::size_t>& waiting_;
+  PeerId peer_;
+};
+
+// Whoever asks may be about to download the newest, or looks around while a piece of another one is
+// on its way, from whichever donor: over a slow line that takes long.
+Bytes Donor::offers(const OffersQuestion& question, const PeerId& newcomer) {
+  if (states_.empty()) return {};
+  if (question.taken) find(*question.taken, newcomer);
+  let_go();
+  if (states_.size() == states_kept) let_go_of_idle();
+  StateOffers all;
+  for (const State& state : states_) all.push_back(state.offer);
+  if (states_.size() == states_kept) {
+    all.pop_back();
+  } else if (!question.taken) {
+    states_.back().named_at = network_.loop().now();
+  }
+  return encode(all);
+}
+
+Bytes Donor::manifest(const ManifestQuestion& question, const PeerId& taker) {
+  const State* state = find(question.state, taker);
+  return state ? encode(StateManifest{state->content.digests()}) : Bytes();
+}
+
+// The state may be let go of while the piece waits.
+Task<Bytes> Donor::piece(PeerId to, PieceQuestion question) {
+  if (!has(question, to)) co_return Bytes();
+  const Place place(waiting_, to);
+  if (waiting_[to] > waiting_limit) co_return Bytes();
+  Loop& loop = network_.loop();
+  State* asked = find(question.state, to);
+  const std::size_t size = asked->content.piece(question.piece).size();
+  const Time turn = turn_.reserve(size, line_in_use(), loop.now());
+  asked->named_at = std::max(*asked->named_at, turn);
+  while (turn_.awaits(turn, line_in_use(), loop.now())) {
+    const Time again = std::min(turn, loop.now() + glance);
+    co_await loop.sleep_until(again);
+  }
+  const Time limit = loop.now() + longest_queue;
+  const bool drained = co_await network_.drained(to, queued_at_most, limit);
+  if (!drained || !has(question, to)) co_return Bytes();
+  const State* state = find(question.state, to);
+  co_return encode_piece(question.piece, state->content.piece(question.piece));
+}
+
+bool Donor::has(const PieceQuestion& question, const PeerId& taker) {
+  const State* state = find(question.state, taker);
+  return state && question.piece < state->content.digests().size();
+}
+
+Donor::State* Donor::find(const Digest& name, const PeerId& taker) {
+  for (State& state : states_) {
+    if (state.offer.state != name) continue;
+    state.named_at = std::max(state.named_at.value_or(Time{}), network_.loop().now());
+    state.takers.insert(taker);
+    return &state;
+  }
+  return nullptr;
+}
+
+}  // namespace moshpit

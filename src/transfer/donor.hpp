@@ -1,0 +1,94 @@
+// Donor: gives newcomers what they ask a member of the run for: the plan, and the state that this
+// peer offers, piece by piece. A state that somebody is downloading is kept until they are through,
+// although training goes on. Pieces take their turn, so that the rounds of this peer hardly notice.
+// One thread: the loop's.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/hash.hpp"
+#include "directory/directory.hpp"
+#include "loop/event.hpp"
+#include "loop/task.hpp"
+#include "loop/task_group.hpp"
+#include "moshpit/peer.hpp"
+#include "net/network.hpp"
+#include "transfer/hashed_state.hpp"
+#include "transfer/turn.hpp"
+#include "wire/train_messages.hpp"
+
+namespace moshpit {
+
+class Donor final : public Service {
+ public:
+  // `key`: where donors of the run stand in the directory.
+  Donor(Network& network, Directory& directory, DirectoryKey key);
+  ~Donor() override;
+
+  // `plan` tells what a newcomer must know, as it is when it asks.
+  void offer_plan(std::function<PlanAnswer()> plan) { plan_ = std::move(plan); }
+  // Answers with those that nobody needs any more. To free gigabytes takes a second, in which the
+  // loop's thread would hear nobody: it is for the caller's.
+  std::vector<HashedState> offer(std::uint64_t step, HashedState state);
+
+  // Requires: something was offered.
+  const StateOffer& newest() const { return states_.back().offer; }
+
+  // This peer averages, and needs no state any more.
+  void is_level(const PeerId& peer);
+
+  // How many bytes a second this peer's line carries, while rounds need it; 0: they do not, or it
+  // is not known.
+  void share_line(std::function<double()> needed) { line_ = std::move(needed); }
+
+  // The newest state, and earlier ones that somebody is downloading. When there are as many of them
+  // as are kept, whoever comes next is offered one of those: another one would push one out.
+  std::size_t states() const { return states_.size(); }
+
+  Task<Bytes> answer(Contact from, Bytes question) override;
+  void hear(const PeerId&, Bytes) override {}
+  void disconnected(const PeerId&, LinkEnd) override {}
+
+ private:
+  struct State {
+    StateOffer offer;
+    HashedState content;
+    std::optional<Time> named_at{};  // to a newcomer, or by one
+    std::set<PeerId> takers{};       // who has begun with it
+
+    Time needed_until() const;
+  };
+
+  class Place;
+
+  Bytes offers(const OffersQuestion& question, const PeerId& newcomer);
+  Bytes manifest(const ManifestQuestion& question, const PeerId& taker);
+  Task<Bytes> piece(PeerId to, PieceQuestion question);
+  double line_in_use() const { return line_ ? line_() : 0; }
+  bool has(const PieceQuestion& question, const PeerId& taker);
+  State* find(const Digest& state, const PeerId& taker);
+  void let_go();
+  void let_go_of_idle();
+  std::vector<State>::iterator least_needed();                                 // before the newest
+  std::vector<State>::iterator let_go_of(std::vector<State>::iterator state);  // the next one
+  Task<> announce();
+
+  Network& network_;
+  Directory& directory_;
+  DirectoryKey key_;
+  std::function<PlanAnswer()> plan_;
+  std::function<double()> line_;
+  std::vector<State> states_;          // the newest last
+  std::vector<HashedState> unneeded_;  // since the last offer
+  Turn turn_;
+  std::map<PeerId, std::size_t> waiting_;  // pieces, by who waits for them
+  Event offers_something_;
+  TaskGroup tasks_;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,77 @@
+// States that are so long that another thread hashes them.
+#include <chrono>
+#include <gtest/gtest.h>
+#include <stop_token>
+#include <vector>
+
+#include "moshpit/moshpit.hpp"
+#include "transfer/hashed_state.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+// To hash them takes far longer than a late peer needs to ask.
+constexpr std::size_t elements = 8'000'000;
+
+RunState state_of(std::uint64_t step, std::size_t size = elements) {
+  return {step, std::vector<float>(size, static_cast<float>(step))};
+}
+
+RunPlan long_plan() {
+  RunPlan plan;
+  plan.grid = Grid::parse("2").value();
+  plan.model = "long";
+  plan.elements = elements;
+  return plan;
+}
+
+TEST(Offer, ALatePeerGetsWhatWasOfferedWithoutWaiting) {
+  auto donor = Peer::start_run(long_plan(), {}, 5).value();
+  auto late = Peer::join_run(donor.invite(), "", 0, {}).value();
+  EXPECT_FALSE(donor.offer_state(state_of(5, 10), Offering::soon));
+  ASSERT_TRUE(donor.offer_state(state_of(5), Offering::soon));
+  const auto state = late.download_state(60s);
+  ASSERT_TRUE(state);
+  EXPECT_TRUE(state->values == state_of(5).values);
+  ASSERT_TRUE(donor.offer_state(state_of(6), Offering::soon));  // and the peer may end meanwhile
+}
+
+TEST(Offer, OneThatIsWaitedForStandsAfterwardsAndIsNotOvertaken) {
+  auto donor = Peer::start_run(long_plan(), {}, 5).value();
+  auto late = Peer::join_run(donor.invite(), "", 0, {}).value();
+  ASSERT_TRUE(donor.offer_state(state_of(5), Offering::soon));
+  ASSERT_TRUE(donor.offer_state(state_of(6)));
+  EXPECT_EQ(late.download_state(60s).value().step, 6u);
+}
+
+// Who comes then asks once.
+TEST(Offer, TheLastStateOfARunStandsWhenItsTrainerHasFinished) {
+  std::vector<float> parameters(elements);
+  std::vector<float> gradients(elements);
+  const TrainedModel model{parameters, gradients, {}, {}, [&] { ++parameters[0]; }};
+  RunPlan plan = long_plan();
+  plan.period = 1;
+  plan.steps = 2;
+  auto donor = Peer::start_run(plan, {}).value();
+  PeerOptions watching;  // it is there already, and nobody waits for it
+  watching.observer = true;
+  auto late = Peer::join_run(donor.invite(), "", 0, watching).value();
+  auto trainer = Trainer::begin(donor, model).value();
+  while (!trainer.finished()) trainer.after_batch(1);
+  ASSERT_TRUE(trainer.finish());
+  const RunState state = late.download_state(60s).value();
+  EXPECT_EQ(state.step, trainer.steps_begun());
+  EXPECT_EQ(state.values[0], parameters[0]);
+}
+
+TEST(Offer, AStateWhoseHashingWasStoppedIsNone) {
+  std::stop_source stop;
+  EXPECT_TRUE(HashedState::unless_stopped(state_of(1, 10).values, stop.get_token()));
+  stop.request_stop();
+  EXPECT_FALSE(HashedState::unless_stopped(state_of(1, 10).values, stop.get_token()));
+}
+
+}  // namespace
+}  // namespace moshpit
