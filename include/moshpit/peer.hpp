@@ -1,9 +1,10 @@
 // Peer: one participant of a run, with a thread of its own for everything that touches the network.
 //
-// All functions may be called from any thread; none blocks longer than it says. The library never
-// calls your code: it is asked, by poll_notices(), snapshot() and the handle of a step. Destroying
-// a Peer leaves the run: it blocks until the others know and have read what it has sent them, which
-// takes some round trips and at most 1 s.
+// All functions may be called from any thread; none blocks longer than it says. A Peer never calls
+// your code: you poll it with poll_notices(), snapshot() and the handle of a step. A Trainer does
+// call the callbacks of its TrainedModel, but only inside its own functions, on the calling thread.
+// Destroying a Peer leaves the run: it blocks until the others know and have read what it has sent
+// them, which takes some round trips and at most 1 s.
 #pragma once
 
 #include <chrono>
@@ -95,7 +96,7 @@ struct RunProgress {
   double samples_per_second = 0;
   std::size_t peers = 0;  // that work on it
   bool reached = false;
-  std::string sentence;  // "1480 of 4096 samples by 7 peers, 310 a second: 8.4 s to go"
+  std::string sentence;  // "1480 of 4096 samples by 7 peers, 310 samples/s: 8.4 s to go"
 };
 
 // A round that ended, with a sentence for a person.

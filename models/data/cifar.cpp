@@ -21,8 +21,8 @@ Result<void> add_file(const fs::path& path, Examples& examples) {
   std::ifstream file(path, std::ios::binary);
   if (!file) {
     return Error(ErrorCode::io,
-                 fmt::format("{} cannot be read; name the folder with the files of CIFAR-10 in "
-                             "binary form (data_batch_1.bin, ..., test_batch.bin)",
+                 fmt::format("{} cannot be read; give the folder that contains the binary version "
+                             "of CIFAR-10 (data_batch_1.bin, ..., test_batch.bin)",
                              path.string()));
   }
   const std::size_t before = examples.size();
@@ -31,19 +31,18 @@ Result<void> add_file(const fs::path& path, Examples& examples) {
     const auto label = static_cast<std::uint8_t>(record[0]);
     if (label >= classes) {
       return Error(ErrorCode::bad_data,
-                   fmt::format("{} gives image {} the label {}, and labels are 0 to 9; fetch it "
-                               "again",
+                   fmt::format("{} is corrupt: image {} has the label {}, but labels must be 0 to "
+                               "9; download it again",
                                path.string(), examples.size() - before, label));
     }
     examples.labels.push_back(label);
     examples.images.insert(examples.images.end(), record.begin() + 1, record.end());
   }
   if (file.gcount() != 0 || examples.size() == before) {
-    return Error(
-        ErrorCode::bad_data,
-        fmt::format("{} ends after {} images and {} bytes of the next one, which has {}; "
-                    "fetch it again",
-                    path.string(), examples.size() - before, file.gcount(), record.size()));
+    return Error(ErrorCode::bad_data, fmt::format("{} is truncated: it ends after {} images and {} "
+                                                  "of the next image's {} bytes; download it again",
+                                                  path.string(), examples.size() - before,
+                                                  file.gcount(), record.size()));
   }
   return {};
 }

@@ -53,7 +53,7 @@ TEST_F(Cifar, ReadsPlanesAndLabels) {
 
 TEST_F(Cifar, FaultsAreSentences) {
   write("data_batch_2.bin", image(10, 'a', 'b', 'c'));
-  expect_error("gives image 0 the label 10", ErrorCode::bad_data);
+  expect_error("image 0 has the label 10", ErrorCode::bad_data);
   write("data_batch_2.bin", "");
   expect_error("ends after 0 images", ErrorCode::bad_data);
   fs::remove(folder_ / "data_batch_2.bin");
@@ -68,7 +68,7 @@ TEST_F(Cifar, WhateverIsCutOffIsMissed) {
   for (std::size_t size = 0; size < whole.size(); size += 97) {
     if (size % 3073 == 0 && size > 0) continue;
     write("data_batch_1.bin", whole.substr(0, size));
-    expect_error("data_batch_1.bin ends after", ErrorCode::bad_data);
+    expect_error("data_batch_1.bin is truncated: it ends after", ErrorCode::bad_data);
   }
 }
 

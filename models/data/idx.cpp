@@ -70,10 +70,9 @@ Result<IdxFile> open(const std::filesystem::path& folder, const std::string& nam
   const auto path = find(folder, name);
   if (!path) {
     return Error(ErrorCode::io,
-                 fmt::format("{} holds neither {} nor {}.gz; name the folder with "
-                             "the four IDX files of the data set, one with CIFAR-10's binary files "
-                             "(data_batch_1.bin, ..., test_batch.bin), or one with pictures "
-                             "in train/CLASS/ and val/CLASS/",
+                 fmt::format("{} contains neither {} nor {}.gz; give a folder with the dataset's "
+                             "four IDX files, with CIFAR-10's binary files (data_batch_1.bin, ..., "
+                             "test_batch.bin), or with images in train/CLASS/ and val/CLASS/",
                              folder.string(), name, name));
   }
   std::error_code failure;
@@ -96,7 +95,7 @@ Result<std::vector<std::uint8_t>> read(IdxFile& file, std::size_t wanted) {
     const std::size_t next = std::min(read_size, wanted - have);
     bytes.resize(have + next);
     const int got = gzread(file.stream.get(), bytes.data() + have, static_cast<unsigned>(next));
-    if (got < 0) return bad(file, "is damaged: it does not decompress; fetch it again");
+    if (got < 0) return bad(file, "is corrupt and cannot be decompressed; download it again");
     bytes.resize(have + static_cast<std::size_t>(got));
     if (static_cast<std::size_t>(got) < next) break;
   }
@@ -115,14 +114,14 @@ Result<IdxContent> read_header(IdxFile& file, std::uint32_t dimensions) {
   auto header = read(file, size);
   if (!header) return header.error();
   if (header->size() < size) {
-    return bad(file, fmt::format("ends inside its header, after {} of {} bytes; fetch it again",
+    return bad(file, fmt::format("ends inside its header, after {} of {} bytes; download it again",
                                  header->size(), size));
   }
   const std::uint32_t magic = big_endian(header->data());
   const std::uint32_t expected = 0x800 + dimensions;  // 08: unsigned bytes
   if (magic != expected) {
-    return bad(file, fmt::format("begins with {:#010x} and not with {:#010x}; it is not the IDX "
-                                 "file that its name says: put the right one there",
+    return bad(file, fmt::format("has the magic number {:#010x} instead of {:#010x}; replace it "
+                                 "with the IDX file of that name",
                                  magic, expected));
   }
   IdxContent content{file.name, big_endian(header->data() + 4), {1, 1, 1}, {}};
@@ -131,7 +130,8 @@ Result<IdxContent> read_header(IdxFile& file, std::uint32_t dimensions) {
     const std::uint64_t columns = big_endian(header->data() + 12);
     if (rows == 0 || columns == 0 || rows > pixels_limit || rows * columns > pixels_limit) {
       return bad(file,
-                 fmt::format("claims images of {} x {} pixels; fetch it again", rows, columns));
+                 fmt::format("declares an invalid image size of {} x {} pixels; download it again",
+                             rows, columns));
     }
     content.shape = {1, rows, columns};
   }
@@ -141,18 +141,22 @@ Result<IdxContent> read_header(IdxFile& file, std::uint32_t dimensions) {
 // Before anything is read or allocated: can a file of this length hold what its header claims?
 Result<void> check_claim(const IdxFile& file, const IdxContent& content) {
   const std::uint64_t claimed = std::uint64_t{content.count} * content.shape.pixels();
-  if (claimed == 0) return bad(file, "is empty: it declares no items; fetch it again");
+  if (claimed == 0) return bad(file, "is empty: it declares no items; download it again");
   const bool compressed = gzdirect(file.stream.get()) == 0;
   const std::uint64_t possible = compressed ? file.length * best_compression : file.length;
   if (claimed > possible) {
-    return bad(file, fmt::format("declares {} bytes of content, more than its {} bytes can hold; "
-                                 "fetch it again",
-                                 claimed, file.length));
+    return bad(
+        file,
+        fmt::format(
+            "declares {} bytes of content, more than its {} bytes can hold; download it again",
+            claimed, file.length));
   }
   if (claimed > size_limit) {
-    return bad(file, fmt::format("declares {} bytes of content, and at most {} are accepted; use "
-                                 "a smaller data set",
-                                 claimed, size_limit));
+    return bad(
+        file,
+        fmt::format(
+            "declares {} bytes of content, and at most {} are accepted; use a smaller dataset",
+            claimed, size_limit));
   }
   return {};
 }
@@ -169,17 +173,17 @@ Result<IdxContent> read_content(const std::filesystem::path& folder, const std::
   auto bytes = read(*file, claimed);
   if (!bytes) return bytes.error();
   if (bytes->size() < claimed) {
-    return bad(*file, fmt::format("is cut short: {} of {} bytes of content are there; fetch it "
-                                  "again",
-                                  bytes->size(), claimed));
+    return bad(*file,
+               fmt::format("is truncated: {} of {} bytes of content are there; download it again",
+                           bytes->size(), claimed));
   }
   // Reading on to the end also makes zlib compare the checksum.
   auto rest = read(*file, 1);
   if (!rest) return rest.error();
-  if (!rest->empty()) return bad(*file, "goes on after its last item; fetch it again");
+  if (!rest->empty()) return bad(*file, "has extra data after its last item; download it again");
   int status = Z_OK;
   gzerror(file->stream.get(), &status);
-  if (status != Z_OK) return bad(*file, "is cut short: its checksum is missing; fetch it again");
+  if (status != Z_OK) return bad(*file, "is truncated: its checksum is missing; download it again");
   content->bytes = std::move(*bytes);
   return content;
 }
@@ -195,8 +199,8 @@ Result<Examples> read_examples(const std::filesystem::path& folder, const std::s
   if (!labels) return labels.error();
   if (images->count != labels->count) {
     return Error(ErrorCode::bad_data,
-                 fmt::format("{} holds {} images, and {} holds {} labels; they are not of one data "
-                             "set: fetch both again",
+                 fmt::format("{} has {} images, but {} has {} labels; they belong to different "
+                             "datasets: download both again",
                              images->name, images->count, labels->name, labels->count));
   }
   return Examples{
@@ -211,12 +215,11 @@ Result<Dataset> read_idx(const std::filesystem::path& folder) {
   auto test = read_examples(folder, "t10k");
   if (!test) return test.error();
   if (train->shape != test->shape) {
-    return Error(
-        ErrorCode::bad_data,
-        fmt::format("{} holds training images of {} x {} pixels and test images of {} x {}; they "
-                    "are not of one data set: fetch all four files again",
-                    folder.string(), train->shape.height, train->shape.width, test->shape.height,
-                    test->shape.width));
+    return Error(ErrorCode::bad_data,
+                 fmt::format("{} has training images of {} x {} pixels but test images of {} x {}; "
+                             "they belong to different datasets: download all four files again",
+                             folder.string(), train->shape.height, train->shape.width,
+                             test->shape.height, test->shape.width));
   }
   const std::size_t classes = std::max({usual_classes, classes_in(*train), classes_in(*test)});
   return Dataset{classes, std::move(*train), std::move(*test)};

@@ -104,7 +104,7 @@ TEST_F(Idx, ContentDecidesWhatIsCompressed) {
 
 TEST_F(Idx, MissingFile) {
   remove(test_labels + ".gz");
-  expect_error(test_labels, "name the folder", ErrorCode::io);
+  expect_error(test_labels, "give a folder", ErrorCode::io);
 }
 
 TEST_F(Idx, MissingFolder) {
@@ -130,27 +130,27 @@ TEST_F(Idx, CutInsideTheHeader) {
 
 TEST_F(Idx, CutInsideTheContent) {
   write(train_images, images(3, 2, 2, "abcdefghijk"));
-  expect_error(train_images, "is cut short: 11 of 12 bytes");
+  expect_error(train_images, "is truncated: 11 of 12 bytes");
 }
 
 TEST_F(Idx, MoreThanDeclared) {
   write(train_images, images(3, 2, 2, "abcdefghijklm"));
-  expect_error(train_images, "goes on after its last item");
+  expect_error(train_images, "has extra data after its last item");
 }
 
 TEST_F(Idx, WrongMagic) {
   write(train_images, labels(12, "abcdefghijkl"));
-  expect_error(train_images, "begins with 0x00000801 and not with 0x00000803");
+  expect_error(train_images, "has the magic number 0x00000801 instead of 0x00000803");
 }
 
 TEST_F(Idx, CountsThatDiffer) {
   write(train_labels, labels(2, "\x01\x02"));
-  expect_error(train_labels, "they are not of one data set");
+  expect_error(train_labels, "they belong to different datasets");
 }
 
 TEST_F(Idx, SizesThatDiffer) {
   write(test_images + ".gz", gzip(images(1, 1, 2, "wx")));
-  expect_error(folder_.string(), "training images of 2 x 2 pixels and test images of 1 x 2");
+  expect_error(folder_.string(), "training images of 2 x 2 pixels but test images of 1 x 2");
 }
 
 TEST_F(Idx, NoItems) {
@@ -165,9 +165,9 @@ TEST_F(Idx, AsManyClassesAsTheLabelsAskFor) {
 
 TEST_F(Idx, SizesThatNoFileHas) {
   write(train_images, images(3, 0xffffffff, 0xffffffff, "abc"));
-  expect_error(train_images, "claims images of 4294967295 x 4294967295 pixels");
+  expect_error(train_images, "invalid image size of 4294967295 x 4294967295 pixels");
   write(train_images, images(3, 0, 2, "abc"));
-  expect_error(train_images, "claims images of 0 x 2 pixels");
+  expect_error(train_images, "invalid image size of 0 x 2 pixels");
 }
 
 TEST_F(Idx, HugeClaims) {
@@ -188,9 +188,9 @@ TEST_F(Idx, DamagedCompression) {
   std::string damaged = whole;
   damaged[damaged.size() - 6] ^= 0x55;  // its checksum
   write(train_images, damaged);
-  expect_error(train_images, "does not decompress");
+  expect_error(train_images, "cannot be decompressed");
   write(train_images, whole.substr(0, whole.size() / 2));
-  expect_error(train_images, "cut short");
+  expect_error(train_images, "truncated");
   write(train_images, whole.substr(0, whole.size() - 3));
   expect_error(train_images, "checksum is missing");
 }

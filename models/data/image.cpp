@@ -27,7 +27,7 @@ struct Picture {
 
 Error bad(const std::string& name, std::string_view why) {
   return Error(ErrorCode::bad_data,
-               fmt::format("{} {}; fetch it again, or take it out of the folder", name, why));
+               fmt::format("{} {}; download it again, or remove it from the folder", name, why));
 }
 
 bool fits(std::uint64_t height, std::uint64_t width) {
@@ -71,10 +71,10 @@ Result<Picture> decode_jpeg(std::span<const std::uint8_t> file, std::size_t chan
   // It also fails where it has no name for the subsampling, which does not hinder decoding.
   tjDecompressHeader3(decoder.get(), file.data(), size, &width, &height, &subsampling, &colours);
   if (width < 1) {
-    return bad(name, fmt::format("is a damaged JPEG ({})", tjGetErrorStr2(decoder.get())));
+    return bad(name, fmt::format("is a corrupt JPEG ({})", tjGetErrorStr2(decoder.get())));
   }
   if (!fits(static_cast<std::uint64_t>(height), static_cast<std::uint64_t>(width))) {
-    return bad(name, fmt::format("claims {} x {} pixels", height, width));
+    return bad(name, fmt::format("declares an invalid size of {} x {} pixels", height, width));
   }
   const bool has_inks = colours == TJCS_CMYK || colours == TJCS_YCCK;
   Picture picture{has_inks ? 4 : channels,
@@ -95,7 +95,7 @@ Result<Picture> decode_jpeg(std::span<const std::uint8_t> file, std::size_t chan
   if (decode(TJFLAG_STOPONWARNING) || (is_harmless() && (decode(0) || is_harmless()))) {
     return has_inks ? without_inks(picture, channels) : std::move(picture);
   }
-  return bad(name, fmt::format("is a damaged JPEG ({})", tjGetErrorStr2(decoder.get())));
+  return bad(name, fmt::format("is a corrupt JPEG ({})", tjGetErrorStr2(decoder.get())));
 }
 
 struct ClosePng {
@@ -108,10 +108,11 @@ Result<Picture> decode_png(std::span<const std::uint8_t> file, std::size_t chann
   image.version = PNG_IMAGE_VERSION;
   const std::unique_ptr<png_image, ClosePng> closed(&image);
   if (!png_image_begin_read_from_memory(&image, file.data(), file.size())) {
-    return bad(name, fmt::format("is a damaged PNG ({})", image.message));
+    return bad(name, fmt::format("is a corrupt PNG ({})", image.message));
   }
   if (!fits(image.height, image.width)) {
-    return bad(name, fmt::format("claims {} x {} pixels", image.height, image.width));
+    return bad(
+        name, fmt::format("declares an invalid size of {} x {} pixels", image.height, image.width));
   }
   image.format = channels == 1 ? PNG_FORMAT_GRAY : PNG_FORMAT_RGB;
   image.flags |= PNG_IMAGE_FLAG_16BIT_sRGB;  // else 16 bits without a gamma are taken for linear
@@ -119,7 +120,7 @@ Result<Picture> decode_png(std::span<const std::uint8_t> file, std::size_t chann
   picture.bytes.resize(channels * picture.height * picture.width);
   const png_color black{0, 0, 0};
   if (!png_image_finish_read(&image, &black, picture.bytes.data(), 0, nullptr)) {
-    return bad(name, fmt::format("is a damaged PNG ({})", image.message));
+    return bad(name, fmt::format("is a corrupt PNG ({})", image.message));
   }
   return picture;
 }

@@ -31,10 +31,11 @@ Result<std::vector<fs::path>> find(const fs::path& folder, Wanted wanted) {
   std::error_code failure;
   std::vector<fs::path> paths = entries_of(folder, failure);
   if (failure) {
-    return Error(ErrorCode::io,
-                 fmt::format("{} cannot be read ({}); name a folder with train/CLASS/ and "
-                             "val/CLASS/ full of pictures",
-                             folder.string(), failure.message()));
+    return Error(
+        ErrorCode::io,
+        fmt::format(
+            "{} cannot be read ({}); give a folder with images in train/CLASS/ and val/CLASS/",
+            folder.string(), failure.message()));
   }
   std::erase_if(paths, [wanted](const fs::path& path) { return !wanted(path); });
   return paths;
@@ -57,7 +58,7 @@ Result<std::vector<std::string>> class_names(const fs::path& folder) {
   for (const fs::path& path : *folders) names.push_back(path.filename().string());
   if (names.empty() || names.size() > most_classes) {
     return Error(ErrorCode::bad_data,
-                 fmt::format("{} holds {} folders, one a class; between 1 and {} make sense",
+                 fmt::format("{} has {} class folders; it must have between 1 and {}",
                              folder.string(), names.size(), most_classes));
   }
   return names;
@@ -72,10 +73,10 @@ Result<Examples> find_pictures(const fs::path& folder, const std::vector<std::st
     const std::string name = path.filename().string();
     const auto known = std::lower_bound(names.begin(), names.end(), name);
     if (known == names.end() || *known != name) {
-      return Error(ErrorCode::bad_data,
-                   fmt::format("{} is a class that the training pictures lack; add it to train/ "
-                               "or take it away",
-                               path.string()));
+      return Error(
+          ErrorCode::bad_data,
+          fmt::format("{} is a class that has no training images; add it to train/ or remove it",
+                      path.string()));
     }
     const auto pictures = find(path, is_picture);
     if (!pictures) return pictures.error();
@@ -86,9 +87,10 @@ Result<Examples> find_pictures(const fs::path& folder, const std::vector<std::st
     }
   }
   if (examples.files.empty()) {
-    return Error(ErrorCode::bad_data, fmt::format("{} holds no pictures in its folders; put *.jpg "
-                                                  "or *.png there",
-                                                  folder.string()));
+    return Error(
+        ErrorCode::bad_data,
+        fmt::format("{} has no images in its class folders; put *.jpg or *.png files there",
+                    folder.string()));
   }
   return examples;
 }
@@ -96,11 +98,11 @@ Result<Examples> find_pictures(const fs::path& folder, const std::vector<std::st
 std::optional<Error> hold_pictures(Examples& examples, const fs::path& folder) {
   const std::size_t pixels = examples.pixels();
   if (examples.size() > size_limit / pixels) {
-    return Error(ErrorCode::bad_data,
-                 fmt::format("{} holds {} pictures, which take {} bytes each and more than 8 GiB "
-                             "together; use fewer, or a model that reads them while it trains, as "
-                             "resnet18",
-                             folder.string(), examples.size(), pixels));
+    return Error(
+        ErrorCode::bad_data,
+        fmt::format("{} has {} images of {} bytes each, more than 8 GiB in memory; use fewer "
+                    "images, or a model that loads them during training, such as resnet18",
+                    folder.string(), examples.size(), pixels));
   }
   examples.images.reserve(examples.size() * pixels);
   const std::vector<std::string> paths = std::exchange(examples.files, {});

@@ -307,16 +307,16 @@ TEST_F(ImageFolder, PicturesMayStayInTheirFiles) {
 
 TEST_F(ImageFolder, FaultsAreSentences) {
   write_bytes("val/dog/broken.jpg", "\xff\xd8\xff nothing");
-  expect_error("broken.jpg is a damaged JPEG");
+  expect_error("broken.jpg is a corrupt JPEG");
   write_bytes("val/dog/broken.jpg", "GIF89a");
   expect_error("neither JPEG nor PNG");
   fs::remove(folder_ / "val/dog/broken.jpg");
   write("val/bird/1.png", 1);
-  expect_error("is a class that the training pictures lack");
+  expect_error("is a class that has no training images");
   fs::remove_all(folder_ / "val");
   expect_error("cannot be read");
   fs::create_directories(folder_ / "val/dog");
-  expect_error("holds no pictures");
+  expect_error("has no images");
 }
 
 }  // namespace

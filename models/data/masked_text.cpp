@@ -41,8 +41,8 @@ Result<MaskedText> MaskedText::of(const TokenisedText& text, std::size_t length,
   }
   if (starts.size() < peers) {
     return Error(ErrorCode::bad_data,
-                 fmt::format("the text has {} places where an example of {} tokens can begin, and "
-                             "{} peers need one each; use more text or shorter examples",
+                 fmt::format("the text is too short: it yields {} sequences of {} tokens, but {} "
+                             "peers need one each; use more text or a shorter --sequence",
                              starts.size(), length, peers));
   }
   Shard shard(starts.size(), peer, peers, seed);

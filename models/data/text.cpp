@@ -60,16 +60,18 @@ Result<std::string> read_file(const fs::path& path) {
     const std::size_t have = content.size();
     content.resize(have + read_size);
     const int got = gzread(stream.get(), content.data() + have, read_size);
-    if (got < 0) return bad(path, "is damaged: it does not decompress; fetch it again");
+    if (got < 0) return bad(path, "is corrupt and cannot be decompressed; download it again");
     content.resize(have + static_cast<std::size_t>(got));
     if (static_cast<std::size_t>(got) < read_size) break;
-    if (content.size() > size_limit) return bad(path, "is beyond 1 GiB of text; use less of it");
+    if (content.size() > size_limit) {
+      return bad(path, "contains more than 1 GiB of text; use less text");
+    }
   }
   int status = Z_OK;
   gzerror(stream.get(), &status);
-  if (status != Z_OK) return bad(path, "is cut short; fetch it again");
+  if (status != Z_OK) return bad(path, "is truncated; download it again");
   if (!is_text(content)) {
-    return bad(path, "is not plain text in UTF-8; convert it with iconv, or name files of text");
+    return bad(path, "is not UTF-8 text; convert it with iconv, or give a plain text file");
   }
   return content;
 }
@@ -86,15 +88,17 @@ Result<std::vector<fs::path>> files_of(const fs::path& path) {
   if (fs::is_regular_file(path, failure)) return std::vector{path};
   std::vector<fs::path> files = entries_of(path, failure);
   if (failure) {
-    return Error(ErrorCode::io, fmt::format("{} cannot be read ({}); name a file of text or a "
-                                            "folder of them",
-                                            path.string(), failure.message()));
+    return Error(ErrorCode::io,
+                 fmt::format("{} cannot be read ({}); give a text file or a folder of text files",
+                             path.string(), failure.message()));
   }
   std::erase_if(files, [](const fs::path& file) { return !is_text_file(file); });
   if (files.empty()) {
-    return Error(ErrorCode::io, fmt::format("{} holds neither *.txt nor *.txt.gz; name a file of "
-                                            "text or a folder of them",
-                                            path.string()));
+    return Error(
+        ErrorCode::io,
+        fmt::format(
+            "{} contains no *.txt or *.txt.gz files; give a text file or a folder of text files",
+            path.string()));
   }
   return files;
 }
@@ -191,10 +195,10 @@ Result<Text> read_text(const fs::path& path) {
     const auto content = read_file(file);
     if (!content) return content.error();
     size += content->size();
-    if (size > size_limit) return bad(path, "holds more than 1 GiB of text; use less of it");
+    if (size > size_limit) return bad(path, "contains more than 1 GiB of text; use less text");
     add_lines(*content, text);
   }
-  if (text.empty()) return bad(path, "has no sentence in it; name a file of text");
+  if (text.empty()) return bad(path, "contains no sentences; give a plain text file");
   return text;
 }
 

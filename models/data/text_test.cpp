@@ -137,12 +137,12 @@ TEST_F(TextFiles, OnlyWhatPeopleKeepThereCounts) {
 }
 
 TEST_F(TextFiles, WhatIsNoTextIsRefused) {
-  expect_error(folder_ / "nothing", "name a file of text", ErrorCode::io);
-  expect_error(folder_, "holds neither", ErrorCode::io);
+  expect_error(folder_ / "nothing", "give a text file", ErrorCode::io);
+  expect_error(folder_, "contains no *.txt", ErrorCode::io);
   write("empty.txt", "\n\n");
   expect_error(folder_, "no sentence", ErrorCode::bad_data);
   write("binary.txt", std::string("ab\0cd", 5));
-  expect_error(folder_ / "binary.txt", "not plain text", ErrorCode::bad_data);
+  expect_error(folder_ / "binary.txt", "not UTF-8 text", ErrorCode::bad_data);
 }
 
 TEST_F(TextFiles, OtherEncodingsAreRefused) {
@@ -163,11 +163,11 @@ TEST_F(TextFiles, DamagedCompressionIsASentence) {
   std::ifstream file(folder_ / "whole.txt.gz", std::ios::binary);
   const std::string whole((std::istreambuf_iterator<char>(file)), {});
   write("cut.txt.gz", whole.substr(0, whole.size() / 2));
-  expect_error(folder_ / "cut.txt.gz", "cut short", ErrorCode::bad_data);
+  expect_error(folder_ / "cut.txt.gz", "truncated", ErrorCode::bad_data);
   std::string damaged = whole;
   damaged[whole.size() - 6] ^= 0x55;
   write("damaged.txt.gz", damaged);
-  expect_error(folder_ / "damaged.txt.gz", "does not decompress", ErrorCode::bad_data);
+  expect_error(folder_ / "damaged.txt.gz", "cannot be decompressed", ErrorCode::bad_data);
 }
 
 }  // namespace

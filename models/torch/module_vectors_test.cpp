@@ -357,15 +357,15 @@ TEST(ModuleVectors, WhatCannotBeAveragedIsRefused) {
   auto network = small_network();
   auto other = small_network();
   optim::SGD elsewhere(other->parameters(), 0.1);
-  expect_error(*network, &elsewhere, "not of this module");
+  expect_error(*network, &elsewhere, "do not belong to this module");
   optim::RMSprop unknown(network->parameters());
   expect_error(*network, &unknown, "use SGD, Adam, AdamW or Lamb");
   expect_error(*torch::nn::ReLU(), nullptr, "nothing to train");
   torch::nn::Sequential tied(torch::nn::Linear(2, 2), torch::nn::Linear(2, 2));
   tied[1]->parameters()[0].set_data(tied[0]->parameters()[0]);
-  expect_error(*tied, nullptr, "1.weight shares its memory");
+  expect_error(*tied, nullptr, "1.weight shares its storage");
   network->to(torch::kFloat64);
-  expect_error(*network, nullptr, "0.weight is of type Double");
+  expect_error(*network, nullptr, "0.weight has dtype Double");
 }
 
 TEST(ModuleVectors, SharedWeightsCountOnce) {

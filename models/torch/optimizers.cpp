@@ -33,7 +33,7 @@ Result<std::unique_ptr<torch::optim::Optimizer>> make_optimizer(torch::nn::Modul
     optimizer = make_lamb(module, choice.weight_decay);
   } else {
     return Error(ErrorCode::invalid_argument,
-                 "There is no optimizer '" + choice.name + "': choose sgd, adam or lamb.");
+                 "Unknown optimizer '" + choice.name + "': choose sgd, adam or lamb.");
   }
   return optimizer;
 }

@@ -24,8 +24,10 @@ namespace {
 constexpr const char* sentences_limit = "20000";
 
 Error no_vocabulary(const std::string& why) {
-  return Error(ErrorCode::bad_data,
-               fmt::format("these bytes are no vocabulary ({}); fetch it from a peer again", why));
+  return Error(
+      ErrorCode::bad_data,
+      fmt::format("the tokenizer model is invalid ({}); get a new copy from a peer of the run",
+                  why));
 }
 
 // Where the module is: beside the program. It stays loaded.
@@ -36,9 +38,10 @@ Result<const PiecesModule*> module() {
   void* library = dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL | RTLD_DEEPBIND);
   void* entry = library ? dlsym(library, "moshpit_pieces") : nullptr;
   if (!entry) {
-    return Error(ErrorCode::io, fmt::format("SentencePiece cannot be loaded ({}); keep {} where it "
-                                            "was built",
-                                            dlerror(), path.string()));
+    return Error(
+        ErrorCode::io,
+        fmt::format("the SentencePiece library cannot be loaded ({}); make sure that {} exists",
+                    dlerror(), path.string()));
   }
   return reinterpret_cast<decltype(&moshpit_pieces)>(entry)();
 }
@@ -87,9 +90,10 @@ Result<Vocabulary> Vocabulary::learn(const Text& text, std::size_t size) {
   if (!why.empty()) {
     // Every character takes a piece, and they alone may be more.
     const bool is_small = why.find("required_chars") != std::string::npos;
-    return Error(ErrorCode::bad_data,
-                 fmt::format("no vocabulary of {} pieces can be learnt from this text ({}); use {}",
-                             size, why, is_small ? "more pieces (--vocabulary)" : "more text"));
+    return Error(
+        ErrorCode::bad_data,
+        fmt::format("a tokenizer with {} tokens cannot be trained on this text ({}); use {}", size,
+                    why, is_small ? "a larger --vocabulary" : "more text"));
   }
   return parse(std::move(bytes));
 }
@@ -98,13 +102,14 @@ Result<Vocabulary> Vocabulary::shared(const std::string& file, const Text& text,
   if (auto content = whole_file(file)) {
     auto known = parse(*std::move(content));
     if (known || known.error().code() != ErrorCode::bad_data) return known;
-    return Error(ErrorCode::bad_data,
-                 file + " holds no pieces of words: name another file, or one that is to be made.");
+    return Error(ErrorCode::bad_data, file +
+                                          " is not a tokenizer model: give another file, or a new "
+                                          "path to train a tokenizer and save it there.");
   }
   std::error_code unknown;
   if (std::filesystem::exists(file, unknown)) {
-    return Error(ErrorCode::io, "The pieces of words cannot be read from " + file +
-                                    ": see that it is a file that you may read.");
+    return Error(ErrorCode::io, "Cannot read the tokenizer from " + file +
+                                    ": check that it is a file and that you have read permission.");
   }
   auto learnt = learn(text, size);
   if (!learnt) return learnt;
@@ -113,8 +118,8 @@ Result<Vocabulary> Vocabulary::shared(const std::string& file, const Text& text,
   out.close();
   if (out.good()) return learnt;
   std::filesystem::remove(file, unknown);  // the next start would find a cut one
-  return Error(ErrorCode::io, "The pieces of words cannot be written to " + file +
-                                  ": name a file in a folder that is yours.");
+  return Error(ErrorCode::io,
+               "Cannot write the tokenizer to " + file + ": choose a path in a writable folder.");
 }
 
 Result<Vocabulary> Vocabulary::parse(std::string bytes) {
@@ -127,9 +132,13 @@ Result<Vocabulary> Vocabulary::parse(std::string bytes) {
                                                   {"[SEP]", SpecialTokens::separator},
                                                   {"[MASK]", SpecialTokens::mask}};
   for (const auto& [name, number] : expected) {
-    if (pieces->number_of(name) != number) return no_vocabulary(fmt::format("no {} in it", name));
+    if (pieces->number_of(name) != number) {
+      return no_vocabulary(fmt::format("it has no {} token", name));
+    }
   }
-  if (!pieces->is_unknown(SpecialTokens::unknown)) return no_vocabulary("other special tokens");
+  if (!pieces->is_unknown(SpecialTokens::unknown)) {
+    return no_vocabulary("its special tokens differ");
+  }
   const int largest = int{std::numeric_limits<Token>::max()} + 1;
   if (pieces->size() <= SpecialTokens::first_piece || pieces->size() > largest) {
     return no_vocabulary(fmt::format("{} pieces", pieces->size()));

@@ -57,7 +57,7 @@ TEST(Vocabulary, MoreCharactersThanPiecesIsASentence) {
   for (char character = '!'; character <= '~'; ++character) characters += character;
   const auto vocabulary = Vocabulary::learn({{characters}}, 64);
   ASSERT_FALSE(vocabulary.ok());
-  EXPECT_NE(vocabulary.error().message().find("use more pieces"), std::string::npos);
+  EXPECT_NE(vocabulary.error().message().find("use a larger --vocabulary"), std::string::npos);
 }
 
 // The next start would refuse it, or take it for what somebody chose.

@@ -478,13 +478,13 @@ std::string Averager::place() const {
 }
 
 std::string Averager::explain() const {
-  if (!under_way_) return "training on its own until the next averaging step";
+  if (!under_way_) return "training locally until the next averaging step";
   if (!anybody_there()) return "no other peer is connected";
   const Time now = network_.loop().now();
   if (presence_ || accepts() || now >= host_until_) return matchmaking_.explain();
   return fmt::format(
-      "waiting for a peer that accepts connections, because this one does not: nobody under {} "
-      "does; {:.1f} s more at most",
+      "waiting for a reachable peer: this peer and all others in group {} are outbound-only; at "
+      "most {:.1f} s more",
       claims_.key().text(), seconds(host_until_ - now));
 }
 

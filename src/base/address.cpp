@@ -14,7 +14,7 @@ Error malformed(std::string_view text) {
     if (c < ' ' || c > '~') c = '?';  // it may come from anywhere and end on a terminal
   }
   return Error(ErrorCode::invalid_argument,
-               "'" + shown + "' is not an address: write HOST:PORT, as 192.0.2.7:4000 or " +
+               "'" + shown + "' is not an address: write HOST:PORT, such as 192.0.2.7:4000 or " +
                    "[2001:db8::7]:4000.");
 }
 

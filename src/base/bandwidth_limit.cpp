@@ -46,8 +46,8 @@ Result<BandwidthLimit> BandwidthLimit::parse(std::string_view text) {
     if (up && down && BandwidthLimit{*up, *down}.is_usable()) return BandwidthLimit{*up, *down};
   }
   return Error(ErrorCode::invalid_argument,
-               fmt::format("The bandwidth limit '{}' is not UP/DOWN in bytes a second, each at "
-                           "least {}K or 0 for none, as in 10M/50M.",
+               fmt::format("The bandwidth limit '{}' is invalid: write UP/DOWN in bytes per "
+                           "second, such as 10M/50M. Each must be at least {}K, or 0 for no limit.",
                            text, BandwidthLimit::least / 1000));
 }
 

@@ -61,8 +61,8 @@ TEST(FlatMap, CarriesWhatCannotBeCopied) {
 TEST(FlatMapDeathTest, AddedTwiceOrMissingIsABug) {
   FlatMap<int, int> map;
   map.add(1, 1);
-  EXPECT_DEATH(map.add(1, 2), "this must hold");
-  EXPECT_DEATH(map.at(2), "this must hold");
+  EXPECT_DEATH(map.add(1, 2), "assertion failed");
+  EXPECT_DEATH(map.at(2), "assertion failed");
 }
 
 }  // namespace

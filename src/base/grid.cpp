@@ -23,10 +23,11 @@ std::optional<std::uint32_t> parse_side(std::string_view text) {
 }
 
 Error refusal(std::string_view text, std::string_view reason) {
-  return Error(ErrorCode::invalid_argument,
-               fmt::format("the grid '{}' {}: write the same side once for each dimension, as in "
-                           "3x3, 2x2x2 or 8",
-                           text, reason));
+  return Error(
+      ErrorCode::invalid_argument,
+      fmt::format(
+          "the grid '{}' {}: write the same group size once per dimension, such as 3x3, 2x2x2 or 8",
+          text, reason));
 }
 
 }  // namespace
@@ -36,14 +37,15 @@ Result<Grid> Grid::create(std::uint32_t side, std::uint32_t dimensions) {
     return Error(ErrorCode::invalid_argument, reason);
   };
   if (side < 2 || side > group_size_limit) {
-    return out_of_bounds(fmt::format("a grid with {} places a side: it must have 2 to 256", side));
+    return out_of_bounds(
+        fmt::format("the grid's side (the group size) is {}, but must be 2 to 256", side));
   }
   std::uint64_t places = 1;
   for (std::uint32_t i = 0; i < dimensions && places <= place_limit; ++i) places *= side;
   if (dimensions == 0 || places > place_limit) {
     return out_of_bounds(
-        fmt::format("a grid of {} dimensions with {} places a side: it must have at least one "
-                    "dimension and at most 2^32 places",
+        fmt::format("a grid with {} dimensions and a side of {} is invalid: it must have at least "
+                    "one dimension and at most 2^32 places",
                     dimensions, side));
   }
   return Grid(side, dimensions);
@@ -55,7 +57,7 @@ Result<Grid> Grid::parse(std::string_view text) {
   for (std::size_t begin = 0; begin <= text.size(); ++dimensions) {
     const std::size_t end = std::min(text.find('x', begin), text.size());
     const auto side = parse_side(text.substr(begin, end - begin));
-    if (!side) return refusal(text, "is not made of numbers and x");
+    if (!side) return refusal(text, "is not a list of numbers separated by x");
     if (common && *side != *common) return refusal(text, "has unequal sides");
     common = side;
     begin = end + 1;

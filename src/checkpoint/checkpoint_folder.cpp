@@ -48,7 +48,7 @@ bool is_unfinished(std::string_view name) {
 }
 
 Error damaged(const std::string& file, const std::string& how) {
-  return Error(ErrorCode::bad_data, file + " is no whole checkpoint: " + how + ".");
+  return Error(ErrorCode::bad_data, file + " is not a valid checkpoint: " + how + ".");
 }
 
 Error too_long(const std::string& what, const std::string& name, const std::string& remedy) {
@@ -63,7 +63,8 @@ std::optional<Error> too_much_in(const Checkpoint& checkpoint) {
   if (parts > checkpoint_parts_limit) {
     return Error(ErrorCode::invalid_argument,
                  "A checkpoint has at most " + std::to_string(checkpoint_parts_limit) +
-                     " sections and as many notes, not " + std::to_string(parts) + ".");
+                     " sections and the same number of notes, but this one has " +
+                     std::to_string(parts) + ".");
   }
   for (const Checkpoint::Section& section : checkpoint.sections) {
     if (section.name.size() <= checkpoint_text_limit) continue;
@@ -71,7 +72,7 @@ std::optional<Error> too_much_in(const Checkpoint& checkpoint) {
   }
   for (const auto& [name, value] : checkpoint.notes) {
     if (std::max(name.size(), value.size()) <= checkpoint_text_limit) continue;
-    return too_long("note", name, "make it a section");
+    return too_long("note", name, "store it as a section");
   }
   return std::nullopt;
 }
@@ -81,8 +82,8 @@ std::optional<Error> divergence_in(const Checkpoint& checkpoint) {
   const Checkpoint::Section* state = checkpoint.find(state_section);
   if (!state || all_finite(state->values)) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
-               "The state of this checkpoint holds numbers that are not finite: the training has "
-               "diverged, so the checkpoints before it stay.");
+               "The checkpoint was not saved because its state contains NaN or infinite values: "
+               "training has diverged. Earlier checkpoints are kept.");
 }
 
 CheckpointHeader header_of(const Checkpoint& checkpoint) {
@@ -119,21 +120,23 @@ Result<Beginning> read_beginning(FileSystem::Reader& reader, const std::string& 
   Bytes start(mark.size() + 8);
   if (reader.size() < start.size()) return damaged(file, "it is too short");
   if (auto done = reader.read(start); !done) return done.error();
-  if (as_text(start).substr(0, mark.size()) != mark) return damaged(file, "it begins otherwise");
+  if (as_text(start).substr(0, mark.size()) != mark) {
+    return damaged(file, "it does not start with moshpit's checkpoint signature");
+  }
   const auto size = read_little_endian<std::uint64_t>(ByteView(start).subspan(mark.size()));
   const std::uint64_t rest = reader.size() - start.size();
   if (size > header_limit || rest < size + sizeof(Digest)) {
-    return damaged(file, "its header is cut off");
+    return damaged(file, "its header is truncated");
   }
   Bytes header(static_cast<std::size_t>(size) + sizeof(Digest));
   if (auto done = reader.read(header); !done) return done.error();
   const ByteView content = ByteView(header).first(static_cast<std::size_t>(size));
   const ByteView digest = ByteView(header).last(sizeof(Digest));
   if (!std::ranges::equal(sha256(content), digest)) {
-    return damaged(file, "its header is not what was written");
+    return damaged(file, "its header fails the checksum");
   }
   auto decoded = decode_checkpoint_header(content);
-  if (!decoded) return damaged(file, "another version of moshpit wrote its header");
+  if (!decoded) return damaged(file, "it was written by an incompatible version of moshpit");
   return Beginning{*std::move(decoded), rest - header.size()};
 }
 
@@ -162,7 +165,7 @@ Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file) {
   auto beginning = read_beginning(**reader, file);
   if (!beginning) return beginning.error();
   if (!is_as_long_as_it_says(*beginning)) {
-    return damaged(file, "it is not as long as it should be");
+    return damaged(file, "its size does not match its header");
   }
   const auto& wanted = beginning->header.sections;
   Checkpoint checkpoint = std::move(beginning->header.checkpoint);
@@ -172,7 +175,7 @@ Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file) {
     const auto bytes = std::as_writable_bytes(std::span(section.values));
     if (auto done = (*reader)->read(bytes); !done) return done.error();
     if (sha256(bytes) != wanted[i].digest) {
-      return damaged(file, "'" + section.name + "' is not what was written");
+      return damaged(file, "'" + section.name + "' fails the checksum");
     }
   }
   return checkpoint;
@@ -181,7 +184,7 @@ Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file) {
 Result<std::string> CheckpointFolder::save(const Checkpoint& checkpoint, std::size_t keep) {
   if (keep == 0) {
     return Error(ErrorCode::invalid_argument,
-                 "Of the checkpoints in " + folder_ + " none would be kept: keep at least 1.");
+                 "The number of checkpoints to keep in " + folder_ + " must be at least 1.");
   }
   if (auto problem = problem_with(checkpoint.plan)) return *std::move(problem);
   if (auto problem = too_much_in(checkpoint)) return *std::move(problem);
@@ -259,7 +262,7 @@ Result<LoadedCheckpoint> CheckpointFolder::load_newest() {
     }
     loaded.skipped.push_back(checkpoint.error().message());
   }
-  std::string why = "There is no checkpoint that can be used in " + folder_ + ".";
+  std::string why = "There is no valid checkpoint in " + folder_ + ".";
   for (const std::string& sentence : loaded.skipped) why += " " + sentence;
   return Error(ErrorCode::io, why);
 }

@@ -56,7 +56,7 @@ class SystemWriter final : public FileSystem::Writer {
   }
   Result<void> sync() override {
     const int done = again_if_interrupted([&] { return ::fsync(file_.number()); });
-    if (done < 0) return failed("Writing to the disk what is in", name_, errno);
+    if (done < 0) return failed("Syncing", name_, errno);
     return {};
   }
 
@@ -76,7 +76,7 @@ class SystemReader final : public FileSystem::Reader {
       const ssize_t got =
           again_if_interrupted([&] { return ::read(file_.number(), bytes.data(), bytes.size()); });
       if (got < 0) return failed("Reading", name_, errno);
-      if (got == 0) return Error(ErrorCode::io, name_ + " ended before its time.");
+      if (got == 0) return Error(ErrorCode::io, name_ + " is truncated.");
       bytes = bytes.subspan(static_cast<std::size_t>(got));
     }
     return {};
@@ -93,7 +93,7 @@ class SystemReader final : public FileSystem::Reader {
 Result<void> SystemFiles::make_folder(const std::string& folder) {
   std::error_code problem;
   const bool is_new = std::filesystem::create_directories(folder, problem);
-  if (problem) return failed("Making the folder", folder, problem.value());
+  if (problem) return failed("Creating the folder", folder, problem.value());
   if (!is_new) return {};
   // Its own name must be on the disk too, or a power cut takes it with all that is in it.
   const auto parent = std::filesystem::path(folder).parent_path();
@@ -109,7 +109,7 @@ Result<std::vector<std::string>> SystemFiles::names_in(const std::string& folder
     names.push_back(entries->path().filename().string());
     entries.increment(problem);
   }
-  if (problem) return failed("Looking into the folder", folder, problem.value());
+  if (problem) return failed("Listing the folder", folder, problem.value());
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -128,7 +128,7 @@ Result<std::unique_ptr<FileSystem::Reader>> SystemFiles::open(const std::string&
   if (number < 0) return failed("Opening", file, errno);
   Descriptor descriptor(number);
   struct stat status = {};
-  if (::fstat(number, &status) < 0) return failed("Looking at", file, errno);
+  if (::fstat(number, &status) < 0) return failed("Reading the size of", file, errno);
   const auto size = static_cast<std::uint64_t>(status.st_size);
   return std::unique_ptr<Reader>(std::make_unique<SystemReader>(std::move(descriptor), size, file));
 }
@@ -151,7 +151,7 @@ Result<void> SystemFiles::sync_folder(const std::string& folder) {
   const int done = again_if_interrupted([&] { return ::fsync(number); });
   // EINVAL: this file system, as some that are shared, has nothing to wait for.
   if (done == 0 || errno == EINVAL) return {};
-  return failed("Writing to the disk what is in the folder", folder, errno);
+  return failed("Syncing the folder", folder, errno);
 }
 
 }  // namespace moshpit

@@ -200,10 +200,10 @@ TEST(TaskDeathTest, AwaitedTwiceOrEmptyIsABug) {
   Loop loop(1);
   TaskGroup tasks(loop);
   tasks.spawn(await_twice());
-  EXPECT_DEATH(loop.run_ready(), "this must hold");
+  EXPECT_DEATH(loop.run_ready(), "assertion failed");
   tasks.cancel();
   tasks.spawn(await_nothing());
-  EXPECT_DEATH(loop.run_ready(), "this must hold");
+  EXPECT_DEATH(loop.run_ready(), "assertion failed");
 }
 
 }  // namespace

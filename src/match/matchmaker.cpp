@@ -388,7 +388,7 @@ std::string Matchmaker::explain(Time now) const {
                        seconds(until - since));
   };
   if (assembled_) return fmt::format("in a group of {}", assembled_->group.size());
-  if (over_) return "alone: nobody else came in time";
+  if (over_) return "alone: no other peer joined in time";
   if (follows()) {
     return fmt::format("waiting for {} to start the group: {}", tie_->peer.id.brief(),
                        spent(tie_->since, tie_->until));

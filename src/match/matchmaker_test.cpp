@@ -148,7 +148,7 @@ TEST(Matchmaker, OneAloneGivesUpAtItsOwnPatience) {
   while (world.step()) {
   }
   EXPECT_EQ(world.spent(0), 1s);
-  EXPECT_EQ(world.machine(0).explain(world.now()), "alone: nobody else came in time");
+  EXPECT_EQ(world.machine(0).explain(world.now()), "alone: no other peer joined in time");
 }
 
 // One peer falls silent or dies after a number of deliveries; the others find each other.

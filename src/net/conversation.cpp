@@ -389,8 +389,8 @@ void Conversation::end() {
 
 Error Conversation::closed() const {
   return Error(ErrorCode::unreachable,
-               "The link to peer " + peer().brief() + " at " + link_->remote() +
-                   (theirs_ ? " closed before it answered." : " closed before it said who it is."));
+               "The connection to peer " + peer().brief() + " at " + link_->remote() +
+                   (theirs_ ? " closed before it answered." : " closed during the handshake."));
 }
 
 }  // namespace moshpit

@@ -161,17 +161,15 @@ std::string DialBack::advice() const {
   if (addresses.empty() || opinions_.dialable()) return {};
   const bool here_only = std::ranges::all_of(
       addresses, [](const Address& one) { return reach_of(one.host) == Reach::machine; });
-  return "Nobody can connect to " + list(addresses) + " (" + std::to_string(opinions_.failed()) +
-         " of " + std::to_string(opinions_.tried()) +
-         " peers that tried could not), so this peer takes part as one that accepts no "
-         "connections. " +
-         (here_only
-              ? "No other machine can reach that address: listen at a fixed port of 0.0.0.0, or of "
-                "[::] for IPv6 too"
-              : "Listen at a fixed port and open it in the firewall, or forward it on the "
-                "router; if others reach it at another HOST:PORT, start with --advertise "
-                "and that one") +
-         ", or start with --outbound-only.";
+  return "Other peers cannot connect to " + list(addresses) + " (" +
+         std::to_string(opinions_.failed()) + " of " + std::to_string(opinions_.tried()) +
+         " attempts failed), so this peer runs outbound-only, as it would behind NAT or a "
+         "firewall. " +
+         (here_only ? "That address is local to this machine: listen on 0.0.0.0:PORT, or on "
+                      "[::]:PORT to include IPv6"
+                    : "Listen on a fixed port and open it in the firewall or forward it on the "
+                      "router. If the public HOST:PORT differs, give it with --advertise") +
+         ". To stay outbound-only without this warning, use --outbound-only.";
 }
 
 // The answering side.

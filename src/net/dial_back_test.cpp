@@ -123,11 +123,11 @@ TEST(DialBack, WhoCannotBeDialledFindsOutAndSaysWhatToDo) {
   EXPECT_LT(*newcomer.took, 2s);
   const std::string address = newcomer.member.network.listening().front().text();
   EXPECT_EQ(newcomer.dial_back.advice(),
-            "Nobody can connect to " + address +
-                " (1 of 1 peers that tried could not), so this peer takes part as one that accepts "
-                "no connections. Listen at a fixed port and open it in the firewall, or forward it "
-                "on the router; if others reach it at another HOST:PORT, start with --advertise "
-                "and that one, or start with --outbound-only.");
+            "Other peers cannot connect to " + address +
+                " (1 of 1 attempts failed), so this peer runs outbound-only, as it would behind "
+                "NAT or a firewall. Listen on a fixed port and open it in the firewall or forward "
+                "it on the router. If the public HOST:PORT differs, give it with --advertise. To "
+                "stay outbound-only without this warning, use --outbound-only.");
 }
 
 TEST(DialBack, WhoHoldsItsContactForgetsTheAddresses) {

@@ -37,13 +37,14 @@ Error explain(const Refusal& refusal, const std::string& remote) {
   }
   if (refusal.reason == RefusalReason::itself) {
     return Error(ErrorCode::invalid_argument,
-                 remote + " is this peer itself: give the address of another one.");
+                 remote + " is this peer's own address: give the address of another peer.");
   }
   if (refusal.reason == RefusalReason::wrong_version) {
-    return Error(ErrorCode::incompatible,
-                 "The peer at " + remote + " speaks version " + std::to_string(refusal.version) +
-                     " of the protocol and this one version " + std::to_string(network_version) +
-                     ": use the same release on both.");
+    return Error(ErrorCode::incompatible, "The peer at " + remote + " uses protocol version " +
+                                              std::to_string(refusal.version) +
+                                              ", but this peer uses version " +
+                                              std::to_string(network_version) +
+                                              ": install the same moshpit release on both.");
   }
   return Error(ErrorCode::refused,
                "The peer at " + remote +

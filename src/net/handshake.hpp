@@ -33,7 +33,8 @@ std::optional<RefusalReason> judge(const Hello& hello, const Membership& members
 
 // What a person should know whose key somebody else has, too.
 inline constexpr const char* another_with_this_key =
-    "Another machine takes part with the same key: give each its own with --identity.";
+    "Another peer in this run uses the same identity key: give each peer its own key file with "
+    "--identity.";
 
 // What is wrong, for the person at this side, who dialled or was dialled by `remote`.
 Error explain(const Refusal& refusal, const std::string& remote);

@@ -75,7 +75,7 @@ TEST(Handshake, SaysWhatToDo) {
   EXPECT_EQ(double_key.message(), another_with_this_key);
   const Error itself = explain({RefusalReason::itself, 1}, "192.0.2.7:4000");
   EXPECT_EQ(itself.code(), ErrorCode::invalid_argument);
-  EXPECT_EQ(itself.message().substr(0, 34), "192.0.2.7:4000 is this peer itself");
+  EXPECT_EQ(itself.message().substr(0, 41), "192.0.2.7:4000 is this peer's own address");
 }
 
 }  // namespace

@@ -61,9 +61,10 @@ Result<void> Identity::check_system() {
   const Key agrees(EVP_PKEY_Q_keygen(nullptr, nullptr, "X25519"));
   if (signs && agrees) return {};
   ERR_clear_error();
-  return Error(ErrorCode::io,
-               "This machine's OpenSSL allows no Ed25519 and X25519 keys, which peers prove "
-               "themselves by: start moshpit with an OPENSSL_CONF that does not demand FIPS.");
+  return Error(
+      ErrorCode::io,
+      "This machine's OpenSSL does not allow Ed25519 and X25519 keys, which peers need for "
+      "authentication: set OPENSSL_CONF to a configuration that does not require FIPS mode.");
 }
 
 Result<Identity> Identity::load_or_create(const std::filesystem::path& path, KeyUse use) {
@@ -74,10 +75,9 @@ Result<Identity> Identity::load_or_create(const std::filesystem::path& path, Key
   Key key = from_pem(text);
   wipe(text);
   if (!key) {
-    return Error(ErrorCode::bad_data,
-                 "The key file '" + path.string() +
-                     "' holds no whole Ed25519 key: restore it from a copy, or delete it to become "
-                     "a new peer.");
+    return Error(ErrorCode::bad_data, "The key file '" + path.string() +
+                                          "' does not contain a valid Ed25519 key: restore it from "
+                                          "a backup, or delete it to create a new identity.");
   }
   Identity identity(std::move(key));
   identity.file_ = std::move(file).value();

@@ -160,7 +160,7 @@ TEST_F(IdentityFile, CutAnywhereIsRefusedAndLeftAlone) {
   ASSERT_GT(whole.size(), 100u);
   for (std::size_t length = 0; length + 1 < whole.size(); ++length) {
     overwrite(whole.substr(0, length));
-    expect_refused(ErrorCode::bad_data, "no whole Ed25519 key");
+    expect_refused(ErrorCode::bad_data, "not contain a valid Ed25519 key");
   }
   EXPECT_EQ(content(), whole.substr(0, whole.size() - 2));
 }
@@ -172,12 +172,12 @@ TEST_F(IdentityFile, OtherKeysAreRefused) {
       "-----BEGIN PRIVATE KEY-----\n"
       "MC4CAQAwBQYDK2VuBCIEIHcHbQpzGKV9PBbBclGyZkXfTC+H68CZKrF3+6UduSwq\n"
       "-----END PRIVATE KEY-----\n");
-  expect_refused(ErrorCode::bad_data, "no whole Ed25519 key");
+  expect_refused(ErrorCode::bad_data, "not contain a valid Ed25519 key");
 }
 
 TEST_F(IdentityFile, AFolderIsNoKeyFile) {
   fs::create_directory(path_);
-  expect_refused(ErrorCode::invalid_argument, "not a file");
+  expect_refused(ErrorCode::invalid_argument, "not a regular file");
 }
 
 TEST_F(IdentityFile, AMissingFolderIsSaid) {

@@ -19,9 +19,9 @@ namespace fs = std::filesystem;
 constexpr std::size_t size_limit = 4096;
 
 Error system_error(const std::string& what, const fs::path& path) {
-  return Error(ErrorCode::io, "Cannot " + what + " the key file '" + path.string() +
-                                  "': " + std::strerror(errno) +
-                                  ". Check the folder and its permissions, or name another file.");
+  return Error(ErrorCode::io,
+               "Cannot " + what + " the key file '" + path.string() + "': " + std::strerror(errno) +
+                   ". Check the folder and its permissions, or choose another file.");
 }
 
 bool write_all(int descriptor, const std::string& text) {
@@ -56,13 +56,14 @@ Result<void> create(const fs::path& path, const std::string& text) {
 std::optional<Error> objection(int descriptor, const fs::path& path) {
   struct stat status {};
   if (::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) {
-    return Error(ErrorCode::invalid_argument,
-                 "'" + path.string() + "' is not a file: name the file that keeps the peer's key.");
+    return Error(
+        ErrorCode::invalid_argument,
+        "'" + path.string() + "' is not a regular file: give the path of the peer's key file.");
   }
   if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
     return Error(ErrorCode::invalid_argument, "The key file '" + path.string() +
-                                                  "' can be read by others: run chmod 600 on it, "
-                                                  "or delete it to become a new peer.");
+                                                  "' is readable by other users: run chmod 600 on "
+                                                  "it, or delete it to create a new identity.");
   }
   return std::nullopt;
 }
@@ -70,9 +71,10 @@ std::optional<Error> objection(int descriptor, const fs::path& path) {
 // Where a file system knows no locks, as some of clusters, nobody can find out who uses it.
 std::optional<Error> lock(int descriptor, const fs::path& path) {
   if (::flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return std::nullopt;
-  return Error(ErrorCode::invalid_argument, "The key file '" + path.string() +
-                                                "' is in use by another peer: give every peer on "
-                                                "this machine a key file of its own.");
+  return Error(
+      ErrorCode::invalid_argument,
+      "The key file '" + path.string() +
+          "' is in use by another peer: give every peer on this machine its own key file.");
 }
 
 std::optional<std::string> read_all(int descriptor) {

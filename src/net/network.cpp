@@ -46,7 +46,8 @@ Task<Result<Contact>> Network::connect_to(Address address, Time deadline) {
   state_->connect_to(address, Fulfilment(contact));
   auto outcome = co_await contact;
   if (!outcome) {
-    co_return Error(ErrorCode::unreachable, "Nobody greeted at " + address.text() + " in time.");
+    co_return Error(ErrorCode::unreachable,
+                    "No peer completed the handshake at " + address.text() + " in time.");
   }
   co_return *std::move(outcome);
 }

@@ -22,19 +22,19 @@ constexpr Duration forgotten_after = 10min;
 
 Error cannot_dial(const Contact& to) {
   return Error(ErrorCode::unreachable, "Peer " + to.id.brief() +
-                                           " accepts no connections and has no link to this one: "
-                                           "wait until it connects.");
+                                           " is behind NAT or a firewall (outbound-only) and is "
+                                           "not connected to this peer: wait until it connects.");
 }
 
 Error no_more_dials(const Contact& to) {
   return Error(ErrorCode::unreachable,
-               "This peer is leaving and has no link to peer " + to.id.brief() + " any more.");
+               "This peer is leaving and is not connected to peer " + to.id.brief() + " any more.");
 }
 
 // The link stood for a moment only: the other side leaves, or this one does.
 Error given_up_again(const PeerId& peer) {
   return Error(ErrorCode::unreachable,
-               "Peer " + peer.brief() + " was reached and the link was given up at once.");
+               "Peer " + peer.brief() + " was reached, but the connection closed immediately.");
 }
 
 // Dials for one peer that go on side by side. The first link counts, the others are given up.

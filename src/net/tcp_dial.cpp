@@ -21,15 +21,16 @@ using Endpoints = std::vector<tcp::endpoint>;
 using Dialled = Result<std::unique_ptr<Link>>;
 
 Error unreachable(const Address& address, const std::string& why) {
-  return Error(ErrorCode::unreachable, "Cannot reach " + address.text() + ": " + why +
-                                           ". Check that the peer runs and that no firewall is "
-                                           "between.");
+  return Error(ErrorCode::unreachable,
+               "Cannot reach " + address.text() + ": " + why +
+                   ". Check that the peer is running and that no firewall blocks the port.");
 }
 
 // The error of a handshake, with the address in front.
 Error blame(const Address& address, const Error& error) {
   if (error.code() == ErrorCode::unreachable) return unreachable(address, error.message());
-  return Error(error.code(), "Refused to talk to " + address.text() + ": " + error.message() + ".");
+  return Error(error.code(),
+               "Rejected the connection to " + address.text() + ": " + error.message() + ".");
 }
 
 // Empty if the name is unknown.
@@ -104,7 +105,7 @@ Task<Result<void>> connect(Loop& loop, tcp::socket& socket, tcp::endpoint endpoi
   Waiting<std::error_code> connected(loop, deadline);
   socket.async_connect(endpoint, Fulfilment(connected));
   const auto problem = co_await connected;
-  if (!problem) co_return Error(ErrorCode::unreachable, "nobody answered in time");
+  if (!problem) co_return Error(ErrorCode::unreachable, "the connection timed out");
   if (*problem) co_return Error(ErrorCode::unreachable, problem->message());
   co_return Result<void>();
 }
@@ -133,7 +134,7 @@ Task<Dialled> dial_address(Loop& loop, asio::io_context& context, LinkTerms term
   const Time asked = loop.now();
   const auto endpoints = co_await resolve(loop, address);
   deadline += loop.now() - asked;
-  Dialled outcome = unreachable(address, "there is no such name, or the name server is silent");
+  Dialled outcome = unreachable(address, "the host name cannot be resolved (DNS)");
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     tcp::socket socket(context);
     TlsSession session(terms.tls, TlsRole::dialler, expected);

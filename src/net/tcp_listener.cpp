@@ -40,21 +40,21 @@ constexpr auto accept_pause = 100ms;
 Error listen_error(const Address& address, std::error_code problem) {
   if (problem == asio::error::address_in_use) {
     return Error(ErrorCode::address_in_use,
-                 "Cannot listen at " + address.text() +
-                     ": another program has this port. Choose another port, or 0 for any.");
+                 "Cannot listen on " + address.text() +
+                     ": the port is already in use. Choose another port, or 0 for any free port.");
   }
   // Asio's errors do not compare equal to std::errc.
   const std::error_code not_ours(EADDRNOTAVAIL, asio::error::get_system_category());
   const bool foreign =
       problem == not_ours || problem.category() == asio::error::get_netdb_category();
-  std::string text = "Cannot listen at " + address.text() + ": " + problem.message() + ".";
+  std::string text = "Cannot listen on " + address.text() + ": " + problem.message() + ".";
   if (problem == asio::error::access_denied) {
-    text += " Ports below 1024 need the rights of an administrator: choose a higher one.";
+    text += " Ports below 1024 need root privileges: choose a higher port.";
   }
   if (foreign) {
     text +=
-        " Use an address of this machine, or 0.0.0.0 or [::] for all of them; a public one that is "
-        "translated on the way, as in most clouds, goes into --advertise.";
+        " Use an address of this machine, or 0.0.0.0 or [::] for all interfaces. Behind NAT, as in "
+        "most clouds, give the public address with --advertise.";
   }
   return Error(foreign ? ErrorCode::invalid_argument : ErrorCode::io, std::move(text));
 }
@@ -95,7 +95,7 @@ Result<tcp::acceptor> listen_at(asio::io_context& context, const Address& addres
   if (!problem && means_only_itself(address, endpoint)) {
     return Error(ErrorCode::invalid_argument,
                  "On this machine " + address.host + " means " + endpoint.address().to_string() +
-                     ", which no other machine reaches: listen at 0.0.0.0 for all its addresses.");
+                     ", which other machines cannot reach: listen on 0.0.0.0 for all interfaces.");
   }
   tcp::acceptor acceptor(context);
   if (!problem) open(acceptor, endpoint, problem);

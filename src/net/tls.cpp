@@ -41,7 +41,7 @@ std::string_view protocol_of(Cover cover) {
 }
 
 constexpr const char* covers_differ =
-    "one side encrypts and the other does not, which is for measuring only";
+    "only one side uses encryption; unencrypted connections are for benchmarks only";
 
 // What either side finds when the other's protocol is another one.
 bool is_about_protocols(unsigned long error) {
@@ -222,8 +222,7 @@ std::size_t TlsSession::read(std::span<std::byte> room) {
   const RecordReader::Read read = reader_->read(rest, room);
   taken_ = in_.size() - rest.size();
   if (read.came == RecordReader::Came::farewell) state_ = State::closed;
-  if (read.came == RecordReader::Came::rubbish)
-    fail("what came is no record that a moshpit peer sends");
+  if (read.came == RecordReader::Came::rubbish) fail("it sent an invalid TLS record");
   return read.size;
 }
 
@@ -247,7 +246,7 @@ bool TlsSession::same_protocol() const {
 }
 
 void TlsSession::opened() {
-  if (!same_protocol()) return fail(no_peer("it speaks another protocol"));
+  if (!same_protocol()) return fail(no_peer("it uses another protocol"));
   SSL* ssl = handshake_->ssl.get();
   peer_ = handshake_->shown;
   MOSHPIT_ASSERT(peer_ && handshake_->good());
@@ -286,7 +285,7 @@ void TlsSession::explain_failure(int returned) {
   } else if (is_about_protocols(error)) {
     fail(covers_differ);
   } else {
-    fail(no_peer(reason ? reason : "it ended the connection"));
+    fail(no_peer(reason ? reason : "it closed the connection"));
   }
 }
 

@@ -72,7 +72,8 @@ Task<Result<void>> TlsStream::shake_hands(Time deadline) {
 Result<void> TlsStream::outcome() const {
   if (session_.state() == TlsSession::State::open) return {};
   if (session_.state() == TlsSession::State::failed) return session_.failure();
-  return Error(ErrorCode::unreachable, "it accepted the connection and said nothing");
+  return Error(ErrorCode::unreachable,
+               "it accepted the connection but did not answer the handshake");
 }
 
 Task<bool> TlsStream::readable(std::optional<Time> deadline) {

@@ -245,7 +245,7 @@ TEST_F(Tls, WhoEncryptsAndWhoDoesNotRefuseOneAnother) {
     carry(ann, bob);
     for (const TlsSession* session : {&ann, &bob}) {
       ASSERT_EQ(session->state(), State::failed);
-      EXPECT_NE(session->failure().message().find("for measuring only"), std::string::npos);
+      EXPECT_NE(session->failure().message().find("for benchmarks only"), std::string::npos);
     }
   }
 }

@@ -45,29 +45,28 @@ Result<std::optional<Address>> advertised_address(const PeerOptions& options,
   if (options.advertise.empty()) return std::optional<Address>();
   if (options.outbound_only) {
     return Error(ErrorCode::invalid_argument,
-                 "A peer that accepts no connections has no address to advertise: leave out one of "
-                 "the two.");
+                 "An outbound-only peer has no address to advertise: use either --outbound-only or "
+                 "--advertise.");
   }
   auto address = Address::parse(options.advertise);
   if (!address) return address.error();
   if (address->port == 0 || is_wildcard(address->host)) {
-    return Error(ErrorCode::invalid_argument,
-                 "Nobody can dial " + address->text() +
-                     ": advertise the host and the port that others see.");
+    return Error(ErrorCode::invalid_argument, "Other peers cannot connect to " + address->text() +
+                                                  ": advertise this peer's public host and port.");
   }
   if (misses_ipv6(*listen, *address)) {
     return Error(ErrorCode::invalid_argument,
-                 "Nobody would reach this peer at " + address->text() + ", as " + listen->text() +
-                     " hears IPv4 only: listen at " + Address{"::", listen->port}.text() +
-                     ", which hears IPv4 too.");
+                 "Other peers could not reach this peer at " + address->text() + ", as " +
+                     listen->text() + " accepts IPv4 only: listen on " +
+                     Address{"::", listen->port}.text() + ", which accepts both IPv6 and IPv4.");
   }
   return std::optional<Address>(*std::move(address));
 }
 
 Error out_of_means(const std::error_code& reason) {
-  return Error(ErrorCode::io, "The system has no room for another peer: " + reason.message() +
-                                  ". Close what this program no longer needs, or raise its limits: "
-                                  "'ulimit -n' for open files, 'ulimit -u' for threads.");
+  return Error(ErrorCode::io, "Not enough system resources to start a peer: " + reason.message() +
+                                  ". Close unused peers and files, or raise the limits: 'ulimit "
+                                  "-n' for open files, 'ulimit -u' for threads.");
 }
 
 }  // namespace
@@ -79,7 +78,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options,
                                                      Bytes secret) try {
   if (!options.bandwidth.is_usable()) {
     return Error(ErrorCode::invalid_argument,
-                 "PeerOptions::bandwidth is in bytes a second: at least " +
+                 "PeerOptions::bandwidth is in bytes per second and must be at least " +
                      std::to_string(BandwidthLimit::least) + ", or 0 for no limit.");
   }
   auto identity = open_identity(options.identity);
@@ -187,11 +186,13 @@ Task<> Peer::Door::mirror_clock() {
 }
 
 StepHandle Peer::Door::average(StepRequest request) {
-  if (has_left()) return StepPromise::refused(Error(ErrorCode::cancelled, "This peer has left."));
+  if (has_left()) {
+    return StepPromise::refused(Error(ErrorCode::cancelled, "This peer has left the run."));
+  }
   if (averages_.exchange(true)) {
     return StepPromise::refused(
         Error(ErrorCode::invalid_argument,
-              "An averaging step is under way: wait for its outcome first."));
+              "An averaging step is already in progress: wait for its result first."));
   }
   // What std::function can hold is copyable, so the arguments travel in a box of their own.
   struct Box {

@@ -33,7 +33,7 @@ RunPlan small_plan() {
 void expect_no_room(const Result<Peer>& peer) {
   ASSERT_FALSE(peer);
   EXPECT_EQ(peer.error().code(), ErrorCode::io);
-  EXPECT_NE(peer.error().message().find("raise its limits"), std::string::npos)
+  EXPECT_NE(peer.error().message().find("raise the limits"), std::string::npos)
       << peer.error().message();
 }
 

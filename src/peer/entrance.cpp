@@ -34,10 +34,10 @@ Error nobody_there(const std::vector<Address>& addresses) {
   std::string list;
   for (const Address& address : addresses) list += (list.empty() ? "" : ", ") + address.text();
   return Error(ErrorCode::unreachable,
-               "Nobody answers at " + list +
-                   ": if that peer has stopped, take an invite from one that runs; if it runs, "
-                   "open its port in the firewall, or start it with --advertise and the HOST:PORT "
-                   "where others reach it.");
+               "No peer answers at " + list +
+                   ". If that peer has stopped, get an invite from a running peer. If it is "
+                   "running, open its port in the firewall or, behind NAT, give it its public "
+                   "HOST:PORT with --advertise.");
 }
 
 bool is_of_the_run(const RunPlan& plan, const Application& application) {
@@ -46,9 +46,10 @@ bool is_of_the_run(const RunPlan& plan, const Application& application) {
 }
 
 Error another_plan(const Contact& member) {
-  return Error(ErrorCode::refused, "The peer " + member.id.brief() +
-                                       " told a plan with which this run did not begin: take an "
-                                       "invite from another member.");
+  return Error(
+      ErrorCode::refused,
+      "The peer " + member.id.brief() +
+          " sent a run plan that does not match the invite: get an invite from another peer.");
 }
 
 // Than that nobody is there. A private address of another machine may be one of this machine too,

@@ -83,8 +83,8 @@ std::optional<Invite> read_payload(ByteView payload) {
 
 Error not_an_invite() {
   return Error(ErrorCode::invalid_argument,
-               "This is not a whole invite: copy all of the word that begins with 'moshpit1:', as "
-               "any peer of the run prints it.");
+               "The invite is incomplete or invalid: copy the whole string that begins with "
+               "'moshpit1:'. Any peer of the run can print it.");
 }
 
 }  // namespace

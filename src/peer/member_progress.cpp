@@ -52,8 +52,9 @@ void MemberProgress::note_work(double samples, double samples_per_second) {
 RunProgress MemberProgress::of_the_batch() {
   if (!board_) return {};
   const auto all = board_->estimate(averager_.steps_begun(), network_.loop().now());
-  return {all.samples, all.target,    all.samples_per_second,
-          all.peers,   all.reached(), looks() ? all.sentence() : "others watch the batch"};
+  return {
+      all.samples, all.target,    all.samples_per_second,
+      all.peers,   all.reached(), looks() ? all.sentence() : "other peers track the global batch"};
 }
 
 void MemberProgress::hand_over() {

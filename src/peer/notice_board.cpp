@@ -16,14 +16,14 @@ constexpr std::size_t chunks_kept = 1024 * 1024;
 std::string what_came_of(const RoundReport& report) {
   const double took = seconds(report.matching + report.reducing);
   if (report.outcome == RoundOutcome::alone) {
-    return fmt::format("nobody else came to group {} in {:.2f} s", report.group, took);
+    return fmt::format("no other peer joined group {} in {:.2f} s", report.group, took);
   }
   const auto is_averaged = [](const ChunkReport& chunk) { return chunk.averaged; };
   const auto averaged = std::ranges::count_if(report.chunks, is_averaged);
   const std::size_t others = report.members.size() - 1;
   const bool failed = report.outcome == RoundOutcome::failed;
   std::string text = fmt::format("{} with {} other{} in group {} of {} after {:.2f} s",
-                                 failed ? "averaged nothing" : "averaged", others,
+                                 failed ? "failed to average" : "averaged", others,
                                  others == 1 ? "" : "s", report.group, report.grid.text(), took);
   if (!failed && averaged < std::ssize(report.chunks)) {
     text += fmt::format(", {} of {} chunks", averaged, report.chunks.size());

@@ -20,9 +20,9 @@ constexpr Duration placing_takes_later = 300ms;
 constexpr Duration clock_wait = 1h;
 
 Error not_in_time(const DownloadProgress& progress) {
-  return Error(ErrorCode::unreachable, "The run's state did not come in time. " +
+  return Error(ErrorCode::unreachable, "Timed out while downloading the run's state. " +
                                            progress.sentence +
-                                           " Try again: what is here need not come again.");
+                                           " Try again: the download resumes where it stopped.");
 }
 
 bool averaged_nothing(const StepReport& report) {

@@ -51,35 +51,36 @@ std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options
 std::optional<Error> check_entrance(const PeerOptions& options) {
   if (!options.outbound_only || !options.advertise.empty()) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
-               "Nobody could join a run whose first peer accepts no connections: start it where "
-               "others can connect, and join from here.");
+               "The first peer of a run cannot be outbound-only, because no other peer could join "
+               "it: start the run on a reachable machine, and join it from this one.");
 }
 
 std::optional<Error> check_length(const RunPlan& plan, const Values& state) {
   if (state.size() == plan.elements) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
-               fmt::format("The state at hand has {} values, and that of this run has {}.",
+               fmt::format("The given state has {} values, but the run's state has {}.",
                            state.size(), plan.elements));
 }
 
 std::optional<Error> check_request(const RunPlan& plan, const StepRequest& request) {
   const std::uint64_t length = request.what == Averaged::state ? plan.elements : plan.changes;
   if (request.values.size() != length) {
-    return Error(ErrorCode::invalid_argument, "This run averages " + std::to_string(length) +
-                                                  " values in such a step, and not " +
-                                                  std::to_string(request.values.size()) + ".");
+    return Error(ErrorCode::invalid_argument,
+                 "This run averages " + std::to_string(length) +
+                     " values in this kind of step, but the vector has " +
+                     std::to_string(request.values.size()) + ".");
   }
   if (!(request.weight >= 0 && request.weight <= plan.weight_limit)) {
     return Error(ErrorCode::invalid_argument,
-                 "A weight is at least 0 and at most the weight limit of the run.");
+                 "The weight must be between 0 and the run's weight_limit.");
   }
   if (request.rounds > rounds_limit) {
     return Error(ErrorCode::invalid_argument,
-                 "A step has at most " + std::to_string(rounds_limit) + " rounds.");
+                 "An averaging step can have at most " + std::to_string(rounds_limit) + " rounds.");
   }
   if (all_finite(request.values)) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
-               "The vector holds values that are not finite: leave this step out, or mend them.");
+               "The vector contains NaN or infinite values: skip this step, or replace them.");
 }
 
 }  // namespace
@@ -92,8 +93,9 @@ bool StepHandle::ready() const {
 Result<StepOutcome> StepHandle::wait() {
   std::unique_lock lock(shared_->mutex);
   shared_->settled.wait(lock, [this] { return shared_->outcome.has_value(); });
-  return std::exchange(*shared_->outcome,
-                       Error(ErrorCode::cancelled, "This outcome was taken already."));
+  return std::exchange(
+      *shared_->outcome,
+      Error(ErrorCode::cancelled, "The result of this averaging step was already retrieved."));
 }
 
 Peer::Peer(std::unique_ptr<Door> door) : door_(std::move(door)) {}

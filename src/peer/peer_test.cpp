@@ -167,8 +167,8 @@ TEST(Peer, AnIpv6AddressIsAdvertisedOnlyWhereIpv6IsHeard) {
   const auto refused = Peer::start_run(small_plan(), options);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().message(),
-            "Nobody would reach this peer at [::1]:4000, as 0.0.0.0:4000 hears IPv4 only: listen "
-            "at [::]:4000, which hears IPv4 too.");
+            "Other peers could not reach this peer at [::1]:4000, as 0.0.0.0:4000 accepts IPv4 "
+            "only: listen on [::]:4000, which accepts both IPv6 and IPv4.");
   options.listen = "[::]:0";
   EXPECT_TRUE(Peer::start_run(small_plan(), options));
 }

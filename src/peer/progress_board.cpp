@@ -68,11 +68,11 @@ std::optional<Duration> ProgressBoard::Estimate::left() const {
 }
 
 std::string ProgressBoard::Estimate::sentence() const {
-  const std::string done = fmt::format("{:.0f} of {:.0f} samples by {} peer{}, {:.0f} a second",
+  const std::string done = fmt::format("{:.0f} of {:.0f} samples by {} peer{}, {:.0f} samples/s",
                                        std::min(samples, target), target, peers,
                                        peers == 1 ? "" : "s", samples_per_second);
   const auto time = left();
-  if (!time) return done + ": nobody works at the moment";
+  if (!time) return done + ": no peer is training right now";
   return done + fmt::format(": {:.1f} s to go", seconds(*time));
 }
 

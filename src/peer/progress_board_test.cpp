@@ -27,7 +27,7 @@ TEST(ProgressBoard, AddsWhatPeersHaveDoneAndDoSinceTheyWereHeardOf) {
   EXPECT_DOUBLE_EQ(later.samples, 500);
   EXPECT_EQ(later.left(), Duration(10s));
   EXPECT_FALSE(later.reached());
-  EXPECT_EQ(later.sentence(), "500 of 1000 samples by 2 peers, 50 a second: 10.0 s to go");
+  EXPECT_EQ(later.sentence(), "500 of 1000 samples by 2 peers, 50 samples/s: 10.0 s to go");
 }
 
 // The same record read again is no newer than it was.
@@ -72,7 +72,7 @@ TEST(ProgressBoard, WhoIsSilentIsNotReckonedWith) {
   EXPECT_EQ(late.peers, 0u);
   EXPECT_FALSE(late.reached());
   EXPECT_EQ(late.left(), std::nullopt);
-  EXPECT_NE(late.sentence().find("nobody works"), std::string::npos);
+  EXPECT_NE(late.sentence().find("no peer is training"), std::string::npos);
 }
 
 TEST(ProgressBoard, WhoseBatchesTakeLongIsReckonedWith) {

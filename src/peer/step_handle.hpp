@@ -31,7 +31,8 @@ class StepPromise {
   StepPromise(StepPromise&&) = default;
   ~StepPromise() {
     if (shared_) {
-      shared_->settle(Error(ErrorCode::cancelled, "The peer left before the step was settled."));
+      shared_->settle(
+          Error(ErrorCode::cancelled, "The peer left the run before the averaging step finished."));
     }
   }
 

@@ -15,7 +15,7 @@ namespace {
 bool is_result(const ChunkView& chunk) { return chunk.header.kind == ChunkKind::result; }
 
 std::string not_finite(std::size_t chunk) {
-  return fmt::format("sent values in chunk {} that are not finite", chunk);
+  return fmt::format("sent NaN or infinite values in chunk {}", chunk);
 }
 
 }  // namespace
@@ -73,7 +73,7 @@ void Reducer::heard(std::size_t from, Time now) {
 void Reducer::take_chunk(std::size_t from, Bytes frame, Time now) {
   counters_.bytes_received += frame.size();
   const auto chunk = decode_chunk(frame);
-  if (!chunk) return distrust(from, "sent bytes that are no chunk");
+  if (!chunk) return distrust(from, "sent a malformed chunk");
   if (chunk->header.round != plan_.id) {
     ++counters_.stale;
     return;
@@ -92,7 +92,8 @@ void Reducer::take_chunk(std::size_t from, Bytes frame, Time now) {
 std::optional<std::string> Reducer::objection(std::size_t from, const ChunkView& chunk) const {
   const ChunkHeader& header = chunk.header;
   if (header.chunk >= layout_.count()) {
-    return fmt::format("sent chunk {} of a vector of {}", header.chunk, layout_.count());
+    return fmt::format("sent chunk {}, but the vector has {} chunks", header.chunk,
+                       layout_.count());
   }
   if (!is_allowed(header.weight)) {
     return fmt::format("sent chunk {} with weight {}; at most {} is allowed", header.chunk,
@@ -120,7 +121,7 @@ std::optional<std::string> Reducer::objection_to_contribution(std::size_t from,
   if (chunk.header.sender != from) {
     return fmt::format("sent a chunk in the name of member {}", chunk.header.sender);
   }
-  if (chunk.header.ballot != Ballot{}) return "sent a contribution of a ballot";
+  if (chunk.header.ballot != Ballot{}) return "sent a contribution with a take-over ballot";
   // Before a ballot was called nobody else's chunks come here.
   const std::size_t author = ballots_.author(chunk.header.chunk);
   if (ballots_.promised() == Ballot{} && author != plan_.self) {
@@ -142,13 +143,13 @@ std::optional<std::string> Reducer::objection_to_result(std::size_t from,
     return fmt::format("sent a chunk in the name of member {}", header.sender);
   }
   if (first && ballots_.author(header.chunk) != from) {
-    return fmt::format("sent chunk {}, which is not its own to send here", header.chunk);
+    return fmt::format("sent chunk {}, which it does not own", header.chunk);
   }
   if ((header.contributors >> members()).any()) {
     return fmt::format("named contributors to chunk {} that are not in the group", header.chunk);
   }
   if (header.weight > 0 && header.contributors.none()) {
-    return fmt::format("sent a mean of nobody in chunk {}", header.chunk);
+    return fmt::format("sent a mean without contributors in chunk {}", header.chunk);
   }
   return std::nullopt;
 }
@@ -230,7 +231,7 @@ void Reducer::look_for_silence(std::size_t member, Time now) {
   if (!overdue) suspicions_.excuse(member);
   if (awaited_[member] && (closing || suspicious) && owes_contributions(member)) {
     lose(member, LossReason::silent,
-         closing ? "had not sent everything when the round had to be closed"
+         closing ? "had not sent all its chunks by the round's deadline"
                  : fmt::format("sent nothing for {:.1f} s", seconds(silent)));
     if (!over) leave_out(member);
   }
@@ -260,7 +261,7 @@ void Reducer::fail() {
     if (const auto& suspicion = suspicions_.of(member)) {
       lose(member, suspicion->reason, suspicion->sentence);
     } else if (owes_results(member) || owes_an_answer(member)) {
-      lose(member, LossReason::silent, "was there, and too slow for the deadline of the round");
+      lose(member, LossReason::silent, "was connected, but too slow for the round's deadline");
     }
   }
   failed_ = true;

@@ -15,7 +15,7 @@ constexpr std::size_t most_notes = 16;
 
 void Reducer::take_note(std::size_t from, ByteView bytes, Time now) {
   auto note = decode_reduce_note(bytes, chunks_.size());
-  if (!note) return distrust(from, "sent bytes that are no chunk");
+  if (!note) return distrust(from, "sent a malformed chunk");
   if (note->round != plan_.id) {
     ++counters_.stale;
     return;
@@ -45,7 +45,7 @@ void Reducer::take(std::size_t from, Ballot ballot, const Install& install, Time
 
 void Reducer::take(std::size_t from, Ballot, const LeftOut&, Time) {
   left_out_ = true;
-  suspicions_.suspect({from, LossReason::silent, "went on without this peer"},
+  suspicions_.suspect({from, LossReason::silent, "continued without this peer"},
                       Suspicions::Until::forever);
 }
 
@@ -145,7 +145,7 @@ void Reducer::adopt(Time now) {
 void Reducer::mourn(std::size_t member) {
   const auto& suspicion = suspicions_.of(member);
   if (suspicion) return lose(member, suspicion->reason, suspicion->sentence);
-  lose(member, LossReason::silent, "did not answer others when they took stock");
+  lose(member, LossReason::silent, "did not answer other peers during the take-over");
 }
 
 // Requires: this member said that it holds the chunk. Who installs the ballot could say so of it

@@ -28,7 +28,8 @@ void Reducer::contribute_own(std::size_t chunk) {
 void Reducer::lose_own(std::size_t chunk) {
   chunks_[chunk].collection.remove(plan_.self);
   lose(plan_.self, LossReason::refused,
-       fmt::format("this peer's own chunk {} is not finite or has a weight out of range", chunk));
+       fmt::format("this peer's own chunk {} has NaN or infinite values, or a weight out of range",
+                   chunk));
 }
 
 // In member order.

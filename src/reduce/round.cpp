@@ -232,7 +232,7 @@ void Round::hear(const PeerId& from, Bytes frame) {
 void Round::disconnected(const PeerId& peer, LinkEnd end) {
   const auto member = index_of(peer);
   if (!member || *member == group_.self) return;
-  const char* what = end == LinkEnd::left ? "it left the run" : "its link closed";
+  const char* what = end == LinkEnd::left ? "it left the run" : "its connection closed";
   const Duration after = network_.loop().now() - start_;
   reducer_.disconnected(*member, fmt::format("{} {:.2f} s into the round", what, seconds(after)),
                         network_.loop().now());
@@ -242,7 +242,7 @@ void Round::disconnected(const PeerId& peer, LinkEnd end) {
 void Round::declined(const PeerId& peer) {
   const auto member = index_of(peer);
   if (!member || *member == group_.self) return;
-  reducer_.disconnected(*member, "takes no part: it did not wait for this group any more",
+  reducer_.disconnected(*member, "did not take part: it had stopped waiting for this group",
                         network_.loop().now());
   changed();
 }

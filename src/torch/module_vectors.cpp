@@ -30,13 +30,13 @@ Result<void> check_float(const std::string& name, const Tensor& tensor,
                          const torch::Device& device) {
   if (tensor.scalar_type() != torch::kFloat32) {
     return Error(ErrorCode::invalid_argument,
-                 fmt::format("{} is of type {}, and peers average float32; convert the module with "
+                 fmt::format("{} has dtype {}, but peers average float32; convert the module with "
                              "to(torch::kFloat32)",
                              name, c10::toString(tensor.scalar_type())));
   }
   if (tensor.device() != device) {
     return Error(ErrorCode::invalid_argument,
-                 fmt::format("{} is on {}, and other parameters are on {}; a peer trains on one "
+                 fmt::format("{} is on {}, but other parameters are on {}; a peer trains on one "
                              "device: move the module there with to()",
                              name, tensor.device().str(), device.str()));
   }
@@ -52,11 +52,11 @@ Result<void> check_parameter(const std::string& name, const Tensor& tensor,
     return tensor.is_alias_of(other) && tensor.storage_offset() == other.storage_offset();
   };
   if (std::ranges::none_of(earlier, shares_memory)) return {};
-  return Error(ErrorCode::invalid_argument,
-               fmt::format("{} shares its memory with another parameter, and each would get its "
-                           "own; use one tensor in both places, as "
-                           "torch::linear(x, embedding->weight) does",
-                           name));
+  return Error(
+      ErrorCode::invalid_argument,
+      fmt::format("{} shares its storage with another parameter, and training would untie them; "
+                  "use one tensor in both places, as torch::linear(x, embedding->weight) does",
+                  name));
 }
 
 // The memory behind the spans. Copies from a GPU are faster into pinned memory.
@@ -157,7 +157,7 @@ Result<void> ModuleVectors::collect() {
       for (const Tensor& parameter : group.params()) {
         if (!is_new(seen, parameter)) continue;
         return Error(ErrorCode::invalid_argument,
-                     "the optimizer has parameters that are not of this module; give it "
+                     "the optimizer has parameters that do not belong to this module; give it "
                      "module.parameters()");
       }
     }

@@ -35,12 +35,13 @@ constexpr Duration short_absence = std::chrono::milliseconds(100);
 std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model) {
   if (!model.optimizer_step) {
     return Error(ErrorCode::invalid_argument,
-                 "This model has no optimizer: set TrainedModel::optimizer_step.");
+                 "The model has no optimizer: set TrainedModel::optimizer_step.");
   }
   if (model.gradients.size() != model.parameters.size()) {
     return Error(ErrorCode::invalid_argument,
                  "This model has " + std::to_string(model.parameters.size()) + " parameters and " +
-                     std::to_string(model.gradients.size()) + " gradients: they belong together.");
+                     std::to_string(model.gradients.size()) +
+                     " gradients: the two counts must be equal.");
   }
   const bool nothing_but_states = plan.mode == TrainingMode::moshpit_sgd;
   const Codec codec = nothing_but_states ? plan.codec : plan.state_codec;
@@ -48,39 +49,39 @@ std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model)
   const bool travels = plan.mode != TrainingMode::outer && !model.optimizer_state.empty();
   if (model.divides_by_state && travels && !keeps_range) {
     return Error(ErrorCode::incompatible,
-                 "This optimizer divides by what it remembers, and " + std::string(name_of(codec)) +
-                     " rounds that to zero: start the run with fp32 or bf16.");
+                 "The optimizer's second moments (as in Adam) underflow to zero in " +
+                     std::string(name_of(codec)) + ": start the run with the codec fp32 or bf16.");
   }
   if (plan.mode == TrainingMode::collective && !model.own_memory.empty()) {
     return Error(ErrorCode::incompatible,
-                 "In a collective run everybody makes the same step: what the optimizer remembers "
-                 "is to be averaged, too.");
+                 "In collective mode all peers make the same optimizer step, so the optimizer "
+                 "state cannot stay local: average it too, or choose another mode.");
   }
   if (codec == Codec::int8 && !model.statistics.empty()) {
-    return Error(
-        ErrorCode::incompatible,
-        "int8 rounds the small ones of this model's running variances to zero: start the run "
-        "with another codec for its state.");
+    return Error(ErrorCode::incompatible,
+                 "int8 rounds small running variances in the model's buffers (BatchNorm) to zero: "
+                 "start the run with another codec for the state.");
   }
   const std::uint64_t length = plan_for(model, plan.mode).elements;
   if (length != plan.elements) {
     return Error(ErrorCode::incompatible,
-                 "The state of this model has " + std::to_string(length) +
-                     " values and that of the run " + std::to_string(plan.elements) +
-                     ": bring the model and the optimizer that the run was started with.");
+                 "This model's state has " + std::to_string(length) +
+                     " values, but the run's has " + std::to_string(plan.elements) +
+                     ": use the same model and optimizer as the run's first peer.");
   }
   if (plan.frozen != 0 && plan.frozen != model.frozen) {
-    return Error(ErrorCode::incompatible,
-                 "What this model has beside what travels is not that of the run: load the same "
-                 "pretrained weights in the same precision, freeze the same layers and take the "
-                 "same optimizer. If they may differ, start the run with a plan whose `frozen` is "
-                 "0.");
+    return Error(
+        ErrorCode::incompatible,
+        "The frozen weights or the optimizer differ from the run's: load the same pretrained "
+        "weights in the same precision, freeze the same layers and use the same optimizer. To "
+        "allow differences, start the run with a plan whose `frozen` is 0.");
   }
   if (nothing_but_states || plan.changes == model.parameters.size()) return std::nullopt;
   return Error(ErrorCode::incompatible,
                "This model has " + std::to_string(model.parameters.size()) +
-                   " parameters and the run averages changes of " + std::to_string(plan.changes) +
-                   ": it was to be started with a plan of plan_for().");
+                   " parameters, but the run averages updates of length " +
+                   std::to_string(plan.changes) +
+                   ": start the run with the plan that plan_for() returns for this model.");
 }
 
 }  // namespace
@@ -330,13 +331,13 @@ double Trainer::Work::passed() const {
 }
 
 Result<StepReport> Trainer::Work::finish() {
-  const Error left(ErrorCode::cancelled, "The peer left before the last step was settled.");
+  const Error left(ErrorCode::cancelled,
+                   "The peer left the run before the last averaging step finished.");
   if (peer_.has_left()) return left;  // in whatever step that was
   if (!training_.is_over(run())) {
-    return Error(
-        ErrorCode::invalid_argument,
-        "The run goes on, and its last steps would end it for everybody: to leave it, destroy the "
-        "trainer and then the peer.");
+    return Error(ErrorCode::invalid_argument,
+                 "The run is not over yet, and finish() would end it for all peers: to leave "
+                 "early, destroy the trainer and then the peer.");
   }
   if (training_.missed_the_closing(run())) take_up_the_end();
   StepReport report{training_.steps_begun(), {}, Duration{0}};
@@ -370,20 +371,20 @@ Result<Trainer> Trainer::resume(Peer& peer, TrainedModel model, const Checkpoint
   const Checkpoint::Section* state = checkpoint.find(state_section);
   if (state && !all_finite(state->values)) {
     return Error(ErrorCode::bad_data,
-                 "The checkpoint holds values that are not finite: go on from an older one.");
+                 "The checkpoint contains NaN or infinite values: resume from an older one.");
   }
   const bool fits = state && state->values.size() == plan.elements &&
                     checkpoint.plan.mode == plan.mode && checkpoint.plan.model == plan.model;
   if (!fits) {
     return Error(ErrorCode::incompatible,
-                 "The checkpoint is of '" + checkpoint.plan.model + "' and the run trains '" +
-                     plan.model +
-                     "', or in another way: start the run with the checkpoint's plan.");
+                 "The checkpoint (model '" + checkpoint.plan.model +
+                     "') does not match the run (model '" + plan.model +
+                     "') in model, size or mode: start the run with the checkpoint's plan.");
   }
   if (peer.started_the_run() && peer.newest_step() < checkpoint.step) {
     return Error(ErrorCode::invalid_argument,
-                 "The checkpoint is of step " + std::to_string(checkpoint.step) +
-                     " and the run begins before that: give Peer::start_run() that step.");
+                 "The checkpoint is from global step " + std::to_string(checkpoint.step) +
+                     ", but the run starts earlier: pass that step to Peer::start_run().");
   }
   peer.publish_progress(0, 0);
   auto work = std::make_unique<Work>(peer, std::move(model), peer.snapshot().step);

@@ -37,14 +37,14 @@ std::optional<Error> disagreement(const RunPlan& plan, const std::string& model,
   if (same_model && same_size) return std::nullopt;
   return Error(ErrorCode::incompatible,
                "This run trains '" + plan.model + "' (" + std::to_string(plan.elements) +
-                   " values) and you brought '" + model + "' (" + std::to_string(elements) +
-                   " values): start with the run's model.");
+                   " values), but this peer has '" + model + "' (" + std::to_string(elements) +
+                   " values): use the same model as the run.");
 }
 
 Error only_joins(const PeerId& peer) {
-  return Error(ErrorCode::unreachable, "The peer " + peer.brief() +
-                                           " answers, but is only joining the run itself: try "
-                                           "again in a minute.");
+  return Error(
+      ErrorCode::unreachable,
+      "The peer " + peer.brief() + " is still joining the run itself: try again in a minute.");
 }
 
 Task<Result<PlanAnswer>> fetch_plan(Network& network, Contact member, Time deadline) {
@@ -54,9 +54,9 @@ Task<Result<PlanAnswer>> fetch_plan(Network& network, Contact member, Time deadl
   if (bytes->empty()) co_return only_joins(member.id);
   auto plan = decode_plan_answer(*bytes);
   if (plan) co_return *std::move(plan);
-  co_return Error(ErrorCode::incompatible,
-                  "The peer " + member.id.brief() +
-                      " gave no plan of the run that this version understands: use the same one.");
+  co_return Error(ErrorCode::incompatible, "The peer " + member.id.brief() +
+                                               " sent a run plan that this version cannot read: "
+                                               "install the same moshpit release on all peers.");
 }
 
 CatchUp::CatchUp(Network& network, Directory& directory, DirectoryKey key, Download download)

@@ -240,7 +240,7 @@ void Download::take_manifest(const PeerId& from, const Bytes& answer) {
   const StateOffer& state = choice_->state;
   if (!manifest || manifest->pieces.size() != pieces().count() ||
       name_of_state(state.step, state.elements, manifest->pieces) != state.state) {
-    return drop(from, "the list of digests that it sent is not that of the state it offers");
+    return drop(from, "its list of checksums does not match the state that it offers");
   }
   const std::size_t count = manifest->pieces.size();
   if (content_.size() == state.elements) {
@@ -272,8 +272,7 @@ void Download::take_piece(const PeerId& from, std::uint32_t piece, Bytes answer)
   auto came = decode_state_piece(std::move(answer));
   if (!came || came->piece != piece || came->values.size() != length * sizeof(float) ||
       sha256(came->values) != manifest_[piece]) {
-    return drop(from, "piece " + std::to_string(piece) +
-                          " that it sent is not what the digest of the state says");
+    return drop(from, "piece " + std::to_string(piece) + " that it sent fails the checksum");
   }
   std::erase(donors_[from].asked, piece);
   if (here_[piece]) return;
@@ -336,7 +335,7 @@ void Download::tick(Time now) {
     if (!donor.waits() || now_ - donor.progressed <= patience(donor)) continue;
     donor.silent = true;
     give_back(donor);
-    note(id, false, "it does not answer any more");
+    note(id, false, "it stopped answering");
   }
 }
 
@@ -390,19 +389,19 @@ DownloadProgress Download::progress() const {
 }
 
 std::string Download::sentence(const DownloadProgress& progress) const {
-  if (!choice_) return "Nobody offers a state of the run yet.";
+  if (!choice_) return "No peer offers the run's state yet.";
   std::string text = complete() ? "Downloaded " : "Downloading ";
   text += choice_->why + ": " + megabytes(progress.bytes) + " of " +
           megabytes(progress.bytes_total) + " MB";
   if (!complete()) {
     text += " from " + std::to_string(progress.donors.size()) +
-            (progress.donors.size() == 1 ? " donor" : " donors");
+            (progress.donors.size() == 1 ? " peer" : " peers");
     if (progress.remaining) {
       const auto left = std::chrono::ceil<std::chrono::seconds>(*progress.remaining);
       text += ", " + std::to_string(left.count()) + " s to go";
     }
   }
-  for (const DroppedDonor& one : dropped_) text += "; without " + one.reason;
+  for (const DroppedDonor& one : dropped_) text += "; dropped " + one.reason;
   return text + ".";
 }
 

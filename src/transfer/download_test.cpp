@@ -53,7 +53,7 @@ TEST(Download, SeveralDonorsGiveOneState) {
   const DownloadProgress progress = download.progress();
   EXPECT_EQ(progress.bytes, progress.bytes_total);
   EXPECT_LT(progress.bytes_received, progress.bytes_total + 1024) << "something came twice";
-  EXPECT_EQ(progress.sentence, "Downloaded step 4, which 3 of 3 donors give: 5.2 of 5.2 MB.");
+  EXPECT_EQ(progress.sentence, "Downloaded step 4, which 3 of 3 peers offer: 5.2 of 5.2 MB.");
   EXPECT_TRUE(is_of(download.take(), given, values));
 }
 

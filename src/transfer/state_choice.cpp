@@ -52,7 +52,7 @@ std::optional<StateChoice> choose_state(std::span<const DonorOffers> donors) {
     if (rank(choice) > rank(best)) best = choice;
   }
   best.why = "step " + std::to_string(best.state.step) + ", which " + std::to_string(best.donors) +
-             " of " + std::to_string(givers) + (givers == 1 ? " donor gives" : " donors give");
+             " of " + std::to_string(givers) + (givers == 1 ? " peer offers" : " peers offer");
   return best;
 }
 

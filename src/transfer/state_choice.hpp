@@ -25,7 +25,7 @@ struct DonorOffers {
 struct StateChoice {
   StateOffer state;
   std::size_t donors = 0;
-  std::string why;  // "step 12, which 3 of 4 donors give"
+  std::string why;  // "step 12, which 3 of 4 peers offer"
 };
 
 // Of the states within two steps of what two donors have reached, the one with the most donors; of

@@ -22,7 +22,7 @@ TEST(StateChoice, MostDonorsComeBeforeTheNewestStep) {
   const auto choice = choose_state(donors);
   ASSERT_TRUE(choice);
   EXPECT_EQ(choice->state, state(10));
-  EXPECT_EQ(choice->why, "step 10, which 2 of 3 donors give");
+  EXPECT_EQ(choice->why, "step 10, which 2 of 3 peers offer");
 }
 
 TEST(StateChoice, TheNewestOfThoseWithAsManyDonors) {

@@ -17,13 +17,13 @@ Error impossible(std::string why) { return Error(ErrorCode::invalid_argument, st
 
 std::optional<Error> problem_with_words(const RunPlan& plan) {
   if (plan.model.size() > model_name_limit || !std::ranges::all_of(plan.model, printable)) {
-    return impossible("The name of a model is at most " + std::to_string(model_name_limit) +
+    return impossible("The model name must be at most " + std::to_string(model_name_limit) +
                       " printable ASCII characters.");
   }
   const auto fits = [](char c) { return c == '\n' || printable(c); };
   if (plan.settings.size() > settings_limit || !std::ranges::all_of(plan.settings, fits)) {
-    return impossible("The settings of a run are at most " + std::to_string(settings_limit) +
-                      " printable ASCII characters, in lines.");
+    return impossible("The run's settings must be at most " + std::to_string(settings_limit) +
+                      " printable ASCII characters or newlines.");
   }
   return std::nullopt;
 }
@@ -32,17 +32,17 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
   const bool averages_changes = plan.mode != TrainingMode::moshpit_sgd;
   if (averages_changes != (plan.changes > 0) || plan.changes > plan.elements) {
     return impossible(
-        "Collective and outer runs say how long the changes are that they average, and Moshpit SGD "
-        "averages none: take the lengths from plan_for().");
+        "The plan's `changes` must be the number of parameters in collective and outer mode, and 0 "
+        "in moshpit-sgd mode: create the plan with plan_for().");
   }
   if (plan.state_every < 2 || plan.period_time < Duration{0} || plan.rounds > rounds_limit) {
     return impossible(
-        "The state is averaged at every second step at most, a period is not "
-        "negative, and a step has at most " +
+        "Invalid plan: state_every must be at least 2, the period must not be negative, and an "
+        "averaging step can have at most " +
         std::to_string(rounds_limit) + " rounds.");
   }
   if (!(plan.slow_momentum >= 0 && plan.slow_momentum < 1)) {
-    return impossible("The slow momentum is from 0 to below 1.");
+    return impossible("The slow momentum (SlowMo) must be at least 0 and less than 1.");
   }
   const bool has_batch = plan.target_batch > 0 && std::isfinite(plan.target_batch);
   if (plan.mode == TrainingMode::collective && !has_batch) {
@@ -52,7 +52,8 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
                               plan.outer_momentum >= 0 && plan.outer_momentum < 1;
   if (plan.mode == TrainingMode::outer && !has_outer_step) {
     return impossible(
-        "The rate of an outer optimizer is above 0 and its momentum from 0 to below 1.");
+        "The outer learning rate must be greater than 0, and the outer momentum at least 0 and "
+        "less than 1.");
   }
   return std::nullopt;
 }
@@ -65,21 +66,21 @@ std::optional<Error> problem_with(const RunPlan& plan) {
         "A run needs a vector of at least 1 element and a period of at least 1 step.");
   }
   if (plan.elements > state_elements_limit) {
-    return impossible("A state has at most " + std::to_string(state_elements_limit) +
-                      " values, or nobody who comes late could download it; this one has " +
+    return impossible("The state (parameters, buffers and optimizer state) can have at most " +
+                      std::to_string(state_elements_limit) +
+                      " values, so that late peers can download it; this one has " +
                       std::to_string(plan.elements) + ".");
   }
   if (auto problem = problem_with_words(plan)) return problem;
   if (auto problem = problem_with_training(plan)) return problem;
   if (!(plan.weight_limit >= 1 && plan.weight_limit <= largest_weight_limit)) {
-    return impossible(
-        "The weight limit of a run is at least 1, what a state weighs, and at most 1e300.");
+    return impossible("The run's weight_limit must be between 1 and 1e300.");
   }
   const bool follows = plan.largest_group > 0;
   if (follows &&
       (plan.largest_group < plan.grid.side() || plan.largest_group > following_group_limit)) {
-    return impossible("The largest group of a grid that follows its peers is " +
-                      std::to_string(plan.grid.side()) + ", a side of the grid, to " +
+    return impossible("The largest group of an automatic grid must be between " +
+                      std::to_string(plan.grid.side()) + " (the grid's side) and " +
                       std::to_string(following_group_limit) + ".");
   }
   return std::nullopt;
