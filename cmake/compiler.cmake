@@ -38,7 +38,10 @@ if(MOSHPIT_CCACHE)
 endif()
 if(MOSHPIT_CCACHE AND ccache_result EQUAL 0)
   # With precompiled headers ccache caches nothing unless it is told that __DATE__ and macros do not matter.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${MOSHPIT_CCACHE})
+  # With relative paths, copies of the tree share the cache: worktrees, and the copy in which bugs are planted.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
+                                  ${MOSHPIT_CCACHE})
+  add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-fpch-preprocess)
   else()
