@@ -8,7 +8,8 @@
 int main(int argc, char** argv) {
   CLI::App program("moshpit-lab runs moshpit's benchmarks, simulations and experiments.",
                    "moshpit-lab");
-  program.footer("The program moshpit takes the same commands, for example 'moshpit bench codec'.");
+  program.footer(
+      "The moshpit program accepts the same commands, for example 'moshpit bench codec'.");
   moshpit::Layers layers;
   int exit_code = 0;
   moshpit::declare_bench(program, exit_code);

@@ -69,8 +69,9 @@ class Entry {
     }
     if (interrupt.requested()) return {};
     if (processes.all_succeeded() && tally_.rounds() == rounds) return {};
-    return Error(ErrorCode::unreachable,
-                 fmt::format("{} did not get through its rounds.", contender_.name));
+    return Error(
+        ErrorCode::unreachable,
+        fmt::format("{} did not finish its rounds. See its errors above.", contender_.name));
   }
 
   const Contender& contender() const { return contender_; }
@@ -107,8 +108,9 @@ class BenchAllReduce {
 
   // Returns the program's exit code.
   int run() {
-    output_.say(fmt::format("{} peers reduce {} bytes each over TCP with {}, {} times",
-                            options_.peers, options_.bytes, congestion_control(), options_.rounds));
+    output_.say(fmt::format(
+        "{} peers all-reduce {} bytes each over TCP ({} congestion control); median of {} rounds",
+        options_.peers, options_.bytes, congestion_control(), options_.rounds));
     const std::uint64_t turn = rounds_of_a_turn(options_.bytes);
     for (std::uint64_t done = 0; done < options_.rounds; done += turn) {
       const std::uint64_t rounds = std::min(turn, options_.rounds - done);
@@ -131,7 +133,8 @@ class BenchAllReduce {
     const bool right = std::ranges::all_of(entries_, [](const Entry& entry) {
       return entry.tally().max_error() <= rounding(entry.contender().codec);
     });
-    if (!right) output_.say("A result is WRONG by more than rounding.");
+    if (!right)
+      output_.say("FAILED: a result differs from the exact mean by more than rounding error.");
     const bool whole = std::ranges::all_of(
         entries_, [](const Entry& entry) { return entry.tally().broken() == 0; });
     return right && whole ? 0 : 1;
@@ -233,16 +236,17 @@ class BenchAllReduce {
 
   std::string summary(const Entry& entry, const Entry* best) const {
     const ContestTally& tally = entry.tally();
+    const std::string name = &entry == &floor() ? "raw TCP" : entry.contender().name;
     std::string text =
-        fmt::format("{:<22} {:<4} {:8.4f} s (sd {:.4f})  {:5.2f} x the floor",
-                    entry.contender().name, name_of(entry.contender().codec), entry.median(),
+        fmt::format("{:<22} {:<4} {:8.4f} s (sd {:.4f})  {:5.2f} x raw TCP", name,
+                    name_of(entry.contender().codec), entry.median(),
                     standard_deviation(tally.seconds()), entry.median() / floor().median());
     if (best) {
       text +=
           fmt::format("  {:5.2f} x {}", entry.median() / best->median(), best->contender().name);
     }
     if (const auto optimum = optimum_for(entry.contender())) {
-      text += fmt::format("  {:.2f} x what the lines allow", entry.median() / *optimum);
+      text += fmt::format("  {:.2f} x the bandwidth-limited optimum", entry.median() / *optimum);
     }
     if (entry.contender().encrypted) text += "  encrypted";
     const bool ours = entry.contender().name.starts_with("moshpit");
@@ -253,19 +257,21 @@ class BenchAllReduce {
   std::string details(const Entry& entry) const {
     const ContestTally& tally = entry.tally();
     std::string text =
-        fmt::format("{:.3f} s of processor, {:.1f} MB sent, {:.0e} off the mean at most",
+        fmt::format("per round: {:.3f} s CPU time, {:.1f} MB sent; max error {:.0e}",
                     tally.processor_seconds(), tally.wire_bytes() / 1e6, tally.max_error());
+    if (tally.memory() > 0) text += fmt::format("; peak {} MiB per peer", tally.memory() >> 20);
     if (tally.broken() > 0) {
-      text += fmt::format("; {} rounds WITHOUT SOMEBODY'S VALUES", tally.broken());
+      text += fmt::format("; FAILED: {} rounds lacked a peer's values", tally.broken());
     }
     const double standing = entry.median_in_standing_group();
-    if (standing < entry.median()) text += fmt::format("; {:.4f} s once the group stood", standing);
+    if (standing < entry.median())
+      text += fmt::format("; {:.4f} s excluding matchmaking", standing);
     return text + phases_of(tally);
   }
 
   // Where the time of a member went, if that is known.
   static std::string phases_of(const ContestTally& tally) {
-    const char* before = "; of a round ";
+    const char* before = "\n    phases: ";
     std::string text;
     for (const auto& [phase, seconds] : tally.phase_seconds()) {
       text += fmt::format("{}{} {:.4f}", std::exchange(before, ", "), phase, seconds);
@@ -317,39 +323,42 @@ int bench_all_reduce(const BenchAllReduceOptions& options) {
 void declare_bench_all_reduce(CLI::App& bench, int& exit_code) {
   auto options = std::make_shared<BenchAllReduceOptions>();
   CLI::App* command = bench.add_subcommand(
-      "all-reduce", "A round of one group, beside the floor and other implementations");
-  command->add_option("--peers", options->peers, "Processes of each contender")
+      "all-reduce", "Time an all-reduce round, and compare it with raw TCP, Gloo and Open MPI");
+  command->add_option("--peers", options->peers, "Number of processes per implementation")
       ->capture_default_str()
       ->check(CLI::Range(2, 64));
-  command->add_option("--bytes", options->bytes, "Of each peer's vector; 64M are 64 MiB")
+  command
+      ->add_option("--bytes", options->bytes,
+                   "Size of each peer's vector in bytes (default: 64M = 64 MiB)")
       ->transform(CLI::AsSizeValue(false))
       ->check(CLI::Range(std::uint64_t{1} << 10, std::uint64_t{1} << 32));
   command
       ->add_option("--against", options->against,
-                   "Others, as gloo,mpi: gloo, mpi, or plaintext, which is moshpit without "
-                   "encryption")
+                   "Comma-separated implementations to compare with: gloo, mpi, plaintext (moshpit "
+                   "without encryption)")
       ->delimiter(',')
       ->check(CLI::IsMember({"gloo", "mpi", "plaintext"}));
   command
       ->add_option("--codec", options->codecs,
-                   "How moshpit's values travel, one or several: fp32, fp16, bf16, int8")
+                   "Comma-separated wire formats to measure: fp32, fp16, bf16, int8")
       ->capture_default_str()
       ->delimiter(',')
       ->check(is_codec());
   command->add_flag("--plaintext", options->peer.plaintext,
-                    "moshpit does not encrypt either: for measuring only, no run can do it");
+                    "Turn off moshpit's encryption (only benchmarks can do this)");
   declare_bandwidth_limit(*command, options->peer.bandwidth);
   declare_bandwidth_limit(*command, options->last, "--last-bandwidth-limit",
-                          "moshpit's last peer, in place of the others',");
-  command->add_option("--rounds", options->rounds, "Rounds of each contender")
+                          "the last moshpit peer alone");
+  command->add_option("--rounds", options->rounds, "Rounds to time per implementation")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "A round lasts from the call of its last process until the last one has the result; of\n"
-      "moshpit's that includes finding the group. The floor moves the bytes of an all-reduce\n"
-      "through TCP and does nothing else. Contenders take turns of some rounds. Exit code 1 if a\n"
-      "result is wrong or a round went on without a member, as it may on a busy machine.\n"
+      "A round is timed from the last process's call until every process has the result. For\n"
+      "moshpit this includes matchmaking. The raw-TCP baseline ('floor' in JSON) only sends the\n"
+      "bytes of an all-reduce. The implementations take turns, several rounds at a time.\n"
+      "Exits with code 1 if a result is wrong or a round lacked a peer, which can happen on a\n"
+      "busy machine.\n"
       "Examples:\n"
       "  moshpit bench all-reduce --peers 4 --bytes 64M\n"
       "  moshpit bench all-reduce --against gloo,mpi --rounds 40 --json");

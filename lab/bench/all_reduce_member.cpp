@@ -75,7 +75,7 @@ int run_member(const BenchAllReduceMember& member) {
   if (!peer) return output.fail(peer.error());
   output.event({{"event", "member"}, {"invite", peer->invite().text()}});
   if (!wait_for_members(*peer, {}, output, interrupt)) {
-    return output.fail(Error(ErrorCode::unreachable, "The other peers of the bench did not come."));
+    return output.fail(Error(ErrorCode::unreachable, "The benchmark's other peers did not join."));
   }
   return average(*peer, member, output);
 }
@@ -96,7 +96,8 @@ std::vector<std::string> arguments_of(const BenchAllReduceMember& member) {
 
 void declare_bench_all_reduce_member(CLI::App& bench, int& exit_code) {
   auto member = std::make_shared<BenchAllReduceMember>();
-  CLI::App* command = bench.add_subcommand("all-reduce-member", "What 'bench all-reduce' starts");
+  CLI::App* command =
+      bench.add_subcommand("all-reduce-member", "Internal: a process of 'bench all-reduce'");
   command->group("");  // not for a person
   command->add_option("--peers", member->peers);
   command->add_option("--bytes", member->bytes);

@@ -37,7 +37,7 @@ Result<BeginningAgain> begin_again(const BenchKillOptions& options, const Interr
     }
   }
   if (interrupt.requested() || survivors == options.peers - 1) return slowest;
-  return Error(ErrorCode::unreachable, "gloo's survivors did not get through the round.");
+  return Error(ErrorCode::unreachable, "Gloo's surviving processes did not finish the round.");
 }
 
 }  // namespace moshpit

@@ -32,9 +32,10 @@ class BenchCatchUp {
 
   // Returns the program's exit code.
   int run() {
-    output_.say(fmt::format("a late peer downloads {} bytes from {} donors{}{}", options_.bytes,
-                            options_.donors, options_.kill_one ? ", one of which is killed" : "",
-                            options_.corrupt_one ? ", one of which lies" : ""));
+    output_.say(fmt::format("a late joiner downloads {} bytes of state from {} donor peers{}{}",
+                            options_.bytes, options_.donors,
+                            options_.kill_one ? "; one donor is killed" : "",
+                            options_.corrupt_one ? "; one donor sends corrupt data" : ""));
     for (std::uint32_t index = 0; index < options_.donors; ++index) {
       const bool lies = options_.corrupt_one && index + 1 == options_.donors;
       if (auto started = start(lies ? CatchUpPart::liar : CatchUpPart::donor); !started) {
@@ -46,16 +47,16 @@ class BenchCatchUp {
     if (interrupt_.requested()) return Interrupt::exit_code;
     if (somebody_fell()) {
       return output_.fail(Error(ErrorCode::unreachable,
-                                "A donor ended before anybody could ask it: see its message "
-                                "above."));
+                                "A donor exited before the download began. See its error above."));
     }
     late_ = options_.donors;
     if (auto started = start(CatchUpPart::late); !started) return output_.fail(started.error());
     wait([this] { return downloaded_.has_value() || !members_.runs(late_); });
     if (interrupt_.requested()) return Interrupt::exit_code;
     if (downloaded_) return report();
-    return output_.fail(Error(ErrorCode::unreachable,
-                              "The late peer did not get the state: see its message above."));
+    return output_.fail(
+        Error(ErrorCode::unreachable,
+              "The late joiner could not download the state. See its error above."));
   }
 
  private:
@@ -107,7 +108,7 @@ class BenchCatchUp {
     if (!options_.kill_one || killed_ || share < killed_at) return;
     killed_ = true;
     members_.kill(victim);
-    output_.say(fmt::format("a donor is killed at {:.0f} %", 100 * share));
+    output_.say(fmt::format("killed a donor at {:.0f} % of the download", 100 * share));
   }
 
   // Those whom the late peer calls liars are the one that is, and nobody else.
@@ -131,14 +132,13 @@ class BenchCatchUp {
     const double beside = beside_.empty() ? 0 : quantile(beside_, 0.5);
     output_.say(downloaded_->at("sentence"));
     output_.say(
-        fmt::format("{:.2f} s, {:.0f} MB/s; {:.3f} bytes came for each of the state; the "
-                    "bytes are {}",
-                    seconds, received / seconds / 1e6, ratio, right ? "right" : "WRONG"));
+        fmt::format("{:.2f} s, {:.0f} MB/s; received {:.3f} x the state's size; the state is {}",
+                    seconds, received / seconds / 1e6, ratio, right ? "correct" : "WRONG"));
     Verdict{"times the bytes of the state", ratio, Verdict::Bound::at_most, 1.05}.tell(output_);
     if (before > 0 && beside > 0) {
       output_.say(
-          fmt::format("a step of the others took {:.3f} s before and {:.3f} s meanwhile, "
-                      "{:+.0f} % (medians)",
+          fmt::format("the donors' median averaging step: {:.3f} s before the download, {:.3f} s "
+                      "during it ({:+.0f} %)",
                       before, beside, 100 * (beside / before - 1)));
       Verdict{"times as long a step of the others", beside / before, Verdict::Bound::at_most, 1.2}
           .tell(output_);
@@ -182,18 +182,18 @@ int bench_catch_up(const BenchCatchUpOptions& options) {
   const std::uint32_t needed = 1 + (options.kill_one ? 1 : 0) + (options.corrupt_one ? 1 : 0);
   if (options.donors < needed) {
     return output.fail(Error(ErrorCode::invalid_argument,
-                             fmt::format("Of {} donors none would be left to give the state: take "
-                                         "at least {}.",
+                             fmt::format("With {} donors, none would be left to send the correct "
+                                         "state. Set --donors to at least {}.",
                                          options.donors, needed)));
   }
   if (options.averaging > 0 && options.honest() < 2) {
     return output.fail(Error(ErrorCode::invalid_argument,
-                             "One honest donor has nobody to average with: take two."));
+                             "--averaging needs at least two uncorrupted donors. Raise --donors."));
   }
   if (options.averaging > options.bytes) {
-    return output.fail(Error(ErrorCode::invalid_argument,
-                             "The donors average a part of the state: --averaging is at most "
-                             "--bytes."));
+    return output.fail(Error(
+        ErrorCode::invalid_argument,
+        "--averaging must not exceed --bytes, because the donors average a part of the state."));
   }
   return BenchCatchUp(options, output, interrupt).run();
 }
@@ -202,27 +202,30 @@ int bench_catch_up(const BenchCatchUpOptions& options) {
 
 void declare_bench_catch_up(CLI::App& bench, int& exit_code) {
   auto options = std::make_shared<BenchCatchUpOptions>();
-  CLI::App* command =
-      bench.add_subcommand("catch-up", "A late peer downloads the state of a run from several");
-  command->add_option("--bytes", options->bytes, "Of the state; 256M are 256 MiB")
+  CLI::App* command = bench.add_subcommand(
+      "catch-up", "Time a late joiner's download of the training state from several peers");
+  command
+      ->add_option("--bytes", options->bytes,
+                   "Size of the state in bytes (default: 256M = 256 MiB)")
       ->transform(CLI::AsSizeValue(false))
       ->check(CLI::Range(std::uint64_t{4}, std::uint64_t{1} << 32));
-  command->add_option("--donors", options->donors, "Processes that give it")
+  command->add_option("--donors", options->donors, "Number of peers that serve the state (donors)")
       ->capture_default_str()
       ->check(CLI::Range(1, 32));
-  command->add_flag("--kill-one", options->kill_one, "SIGKILL for a donor at 40 %");
+  command->add_flag("--kill-one", options->kill_one, "Kill one donor at 40 % of the download");
   command->add_flag("--corrupt-one", options->corrupt_one,
-                    "Every third piece of one donor has a wrong bit");
+                    "Make one donor flip a bit in every third piece that it sends");
   command
-      ->add_option("--averaging", options->averaging,
-                   "The honest donors average vectors of so many bytes meanwhile")
+      ->add_option(
+          "--averaging", options->averaging,
+          "Make the uncorrupted donors average a vector of this many bytes during the download")
       ->transform(CLI::AsSizeValue(false))
       ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{1} << 30));
   declare_bandwidth_limit(*command, options->peer.bandwidth);
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "Exit code 1 if the bytes are wrong, or if another donor than the lying one is called a "
-      "liar.\n"
+      "Exits with code 1 if the downloaded state is wrong, or if the joiner does not identify\n"
+      "exactly the corrupt donor.\n"
       "Examples:\n"
       "  moshpit bench catch-up --bytes 256M --donors 3 --kill-one --corrupt-one\n"
       "  moshpit bench catch-up --bytes 64M --averaging 16M --bandwidth-limit 20M/20M");

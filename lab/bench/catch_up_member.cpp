@@ -177,7 +177,8 @@ std::vector<std::string> arguments_of(const BenchCatchUpMember& member) {
 
 void declare_bench_catch_up_member(CLI::App& bench, int& exit_code) {
   auto member = std::make_shared<BenchCatchUpMember>();
-  CLI::App* command = bench.add_subcommand("catch-up-member", "What 'bench catch-up' starts");
+  CLI::App* command =
+      bench.add_subcommand("catch-up-member", "Internal: a process of 'bench catch-up'");
   command->group("");  // not for a person
   command->add_option("--bytes", member->bench.bytes);
   command->add_option("--donors", member->bench.donors);

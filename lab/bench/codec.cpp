@@ -111,8 +111,8 @@ class BenchCodec {
   // Returns the program's exit code.
   int run() {
     output_.say(
-        fmt::format("{}, one core, {} MiB in chunks of {} KiB; GB/s of fp32, best (median) "
-                    "of {} runs",
+        fmt::format("{}, one CPU core, {} MiB in chunks of {} KiB; GB/s of fp32 values, best "
+                    "(median) of {} runs",
                     simd_target(), options_.bytes >> 20, chunk_bytes >> 10, options_.runs));
     std::string heading = fmt::format("{:6}{:8}", "codec", "from");
     for (const Operation& operation : operations) heading += fmt::format("{:>16}", operation.name);
@@ -170,17 +170,19 @@ class BenchCodec {
 
 void declare_bench_codec(CLI::App& bench, int& exit_code) {
   auto options = std::make_shared<BenchCodecOptions>();
-  CLI::App* command =
-      bench.add_subcommand("codec", "How fast values are encoded, decoded, summed and checked");
-  command->add_option("--bytes", options->bytes, "Of the vector in fp32; 64M are 64 MiB")
+  CLI::App* command = bench.add_subcommand(
+      "codec", "Measure each codec's throughput: encoding, decoding, summing and NaN checks");
+  command
+      ->add_option("--bytes", options->bytes,
+                   "Size of the fp32 vector in bytes (default: 64M = 64 MiB)")
       ->transform(CLI::AsSizeValue(false))
       ->check(CLI::Range(std::uint64_t{1} << 20, std::uint64_t{1} << 32));
-  command->add_option("--runs", options->runs, "Of each operation")
+  command->add_option("--runs", options->runs, "Timed runs per operation")
       ->capture_default_str()
       ->check(CLI::Range(1, 10'000));
-  command->add_flag("--json", options->json, "One JSON object a codec");
+  command->add_flag("--json", options->json, "Print one JSON object per codec");
   command->footer(
-      "Exit code 1 if a value comes back further away than its codec's bound.\n"
+      "Exits with code 1 if a round-trip error exceeds the codec's documented bound.\n"
       "Examples:\n"
       "  moshpit bench codec\n"
       "  moshpit bench codec --bytes 256M --json");

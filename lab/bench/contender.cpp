@@ -84,8 +84,8 @@ Result<std::string> program_of(const std::string& name) {
   const std::string program = sibling_program("moshpit-" + name);
   if (std::filesystem::exists(program)) return program;
   return Error(ErrorCode::invalid_argument,
-               fmt::format("This program was built without {}: let script/setup --bench install "
-                           "{} and build again.",
+               fmt::format("moshpit-lab was built without {}. Run 'script/setup --bench', which "
+                           "installs {} and rebuilds.",
                            name, name == "mpi" ? "libopenmpi-dev and openmpi-bin" : "libgloo-dev"));
 }
 

@@ -33,12 +33,13 @@ std::array<int, 2> connected_pair() {
   sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
   socklen_t size = sizeof address;
   auto* const generic = reinterpret_cast<sockaddr*>(&address);
-  check(bind(listener, generic, size) == 0 && listen(listener, 1) == 0, "no port on the loopback");
+  check(bind(listener, generic, size) == 0 && listen(listener, 1) == 0,
+        "cannot listen on loopback");
   getsockname(listener, generic, &size);
   const int near = socket(AF_INET, SOCK_STREAM, 0);
-  check(connect(near, generic, size) == 0, "no connection through the loopback");
+  check(connect(near, generic, size) == 0, "cannot connect over loopback");
   const int far = accept(listener, nullptr, nullptr);
-  check(far >= 0, "no connection through the loopback");
+  check(far >= 0, "cannot connect over loopback");
   close(listener);
   const int on = 1;
   for (const int end : {near, far}) setsockopt(end, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -162,7 +163,8 @@ int run_floor(const Contest& contest) {
 
 void declare_bench_floor_member(CLI::App& bench, int& exit_code) {
   auto contest = std::make_shared<Contest>();
-  CLI::App* command = bench.add_subcommand("floor-member", "What 'bench all-reduce' starts");
+  CLI::App* command =
+      bench.add_subcommand("floor-member", "Internal: a process of 'bench all-reduce'");
   command->group("");  // not for a person
   command->add_option("--peers", contest->peers);
   command->add_option("--bytes", contest->bytes);

@@ -62,9 +62,10 @@ class KillTrial {
     const std::size_t survivors = options_.peers - options_.victims;
     while (last.members < survivors && !a_survivor_fell() && !interrupt_.requested()) read();
     if (interrupt_.requested() || last.members == survivors) return {};
-    return Error(ErrorCode::unreachable,
-                 fmt::format("Only {} of {} survivors ended the round: see their messages above.",
-                             last.members, survivors));
+    return Error(
+        ErrorCode::unreachable,
+        fmt::format("Only {} of {} surviving peers finished the round. See their errors above.",
+                    last.members, survivors));
   }
 
   // Of the rounds without a fault, but for the first one.
@@ -129,7 +130,7 @@ class BenchKill {
     output_.say(fmt::format(
         "{} peers average {} bytes each; {} {} at {:.0f} % of a round", options_.peers,
         options_.bytes, options_.victims == 1 ? "one is" : fmt::format("{} are", options_.victims),
-        options_.freeze ? "frozen" : "killed with SIGKILL", 100 * options_.at));
+        options_.freeze ? "frozen with SIGSTOP" : "killed with SIGKILL", 100 * options_.at));
     for (std::uint32_t trial = 0; trial < options_.trials; ++trial) {
       KillTrial one(options_, trial % options_.peers, interrupt_);
       const auto ran = one.run();
@@ -145,8 +146,8 @@ class BenchKill {
     report();
     if (whole_) return same_bytes_ && error_ <= rounding_of_mean ? 0 : 1;
     return output_.fail(Error(ErrorCode::unreachable,
-                              "Not every survivor finished a round that all peers had begun: a "
-                              "larger --at strikes later."));
+                              "The fault came before the group had formed, or a surviving peer did "
+                              "not finish the round. Raise --at to inject the fault later."));
   }
 
  private:
@@ -158,9 +159,9 @@ class BenchKill {
     same_bytes_ = same_bytes_ && struck.digests.size() == 1;
     whole_ = whole_ && struck.whole == struck.members;
     error_ = std::max(error_, struck.error);
-    output_.say(fmt::format("victim {}: struck after {:.3f} s, survivors settled after {:.3f} s{}",
+    output_.say(fmt::format("peer {} failed at {:.3f} s; the survivors finished at {:.3f} s{}",
                             number % options_.peers, trial.struck_after(), struck.seconds(),
-                            trial.take_overs() > 0 ? ", taken over" : ""));
+                            trial.take_overs() > 0 ? " and took over its chunks" : ""));
     output_.event({{"event", "trial"},
                    {"victim", number % options_.peers},
                    {"struck_after", trial.struck_after()},
@@ -195,10 +196,10 @@ class BenchKill {
     std::sort(normal_.begin(), normal_.end());
     std::sort(settled_.begin(), settled_.end());
     output_.say(
-        fmt::format("a normal round takes {:.3f} s, this one {:.3f} s (medians; at most "
-                    "{:.3f} s); survivors hold {} bytes, {:.1e} off the mean at most",
+        fmt::format("median round: {:.3f} s without a fault, {:.3f} s with it (max {:.3f} s); the "
+                    "survivors' results are {}, max error {:.1e}",
                     quantile(normal_, 0.5), quantile(settled_, 0.5), settled_.back(),
-                    same_bytes_ ? "the same" : "DIFFERENT", error_));
+                    same_bytes_ ? "identical" : "DIFFERENT", error_));
     const double normal = quantile(normal_, 0.5);
     const double wanted = options_.freeze ? std::max(1.0, 2 * normal) : normal + 0.1;
     Verdict{"s until the survivors have settled, at the longest", settled_.back(),
@@ -219,11 +220,10 @@ class BenchKill {
                    {"max_error", error_},
                    {"gloo", gloo_line()}});
     if (gloo_) {
-      output_.say(
-          fmt::format("gloo, which does not encrypt, takes {:.3f} s for a normal round; "
-                      "here it notices after {:.3f} s, has a new group after {:.3f} s and "
-                      "the result, begun again, after {:.3f} s",
-                      gloo_->normal, gloo_->noticed, gloo_->met, gloo_->ended));
+      output_.say(fmt::format(
+          "Gloo (unencrypted): {:.3f} s without a fault; it detects the fault at {:.3f} s, has a "
+          "new group at {:.3f} s and finishes the repeated all-reduce at {:.3f} s",
+          gloo_->normal, gloo_->noticed, gloo_->met, gloo_->ended));
     }
   }
 
@@ -243,14 +243,14 @@ int bench_kill(const BenchKillOptions& options) {
   const Interrupt interrupt;
   if (options.victims >= options.peers) {
     return output.fail(Error(ErrorCode::invalid_argument,
-                             fmt::format("Of {} peers at most {} can be struck: somebody must be "
-                                         "left to finish the round.",
+                             fmt::format("With {} peers, --victims can be at most {}: one peer "
+                                         "must be left to finish the round.",
                                          options.peers, options.peers - 1)));
   }
   if (options.against_gloo && (options.freeze || options.victims > 1)) {
     return output.fail(Error(ErrorCode::invalid_argument,
-                             "gloo is shown one member that is killed: of a frozen one it notices "
-                             "nothing for 30 s."));
+                             "--against-gloo needs exactly one killed peer, because Gloo takes 30 "
+                             "s to detect a frozen one. Remove --freeze and --victims."));
   }
   if (options.against_gloo && !program_of("gloo")) return output.fail(program_of("gloo").error());
   return BenchKill(options, output, interrupt).run();
@@ -260,28 +260,36 @@ int bench_kill(const BenchKillOptions& options) {
 
 void declare_bench_kill(CLI::App& bench, int& exit_code) {
   auto options = std::make_shared<BenchKillOptions>();
-  CLI::App* command = bench.add_subcommand("kill", "A round in which a member is killed or frozen");
-  command->add_option("--peers", options->peers, "Processes")
+  CLI::App* command =
+      bench.add_subcommand("kill", "Time a round in which a peer is killed or frozen");
+  command->add_option("--peers", options->peers, "Number of peer processes")
       ->capture_default_str()
       ->check(CLI::Range(2, 64));
-  command->add_option("--bytes", options->bytes, "Of each peer's vector; 64M are 64 MiB")
+  command
+      ->add_option("--bytes", options->bytes,
+                   "Size of each peer's vector in bytes (default: 64M = 64 MiB)")
       ->transform(CLI::AsSizeValue(false))
       ->check(CLI::Range(std::uint64_t{4}, std::uint64_t{1} << 32));
-  command->add_option("--at", options->at, "Fraction of a round: of the bytes that it moves")
+  command
+      ->add_option("--at", options->at,
+                   "When to inject the fault, as a fraction of the round's bytes")
       ->capture_default_str()
       ->check(number_from(0.01, 1.0));  // a group must stand before it is struck
-  command->add_option("--victims", options->victims, "Members that are struck at once")
+  command->add_option("--victims", options->victims, "Number of peers that fail at the same time")
       ->capture_default_str()
       ->check(CLI::Range(1, 63));
-  command->add_flag("--freeze", options->freeze, "SIGSTOP instead of SIGKILL");
-  command->add_option("--trials", options->trials, "Swarms, each with other victims")
+  command->add_flag("--freeze", options->freeze,
+                    "Freeze the peers (SIGSTOP) instead of killing them (SIGKILL)");
+  command->add_option("--trials", options->trials, "Number of trials; each fails different peers")
       ->capture_default_str()
       ->check(CLI::Range(1, 10'000));
   command->add_flag("--against-gloo", options->against_gloo,
-                    "Beside it what gloo's members do: notice, meet again and begin again");
-  command->add_flag("--json", options->json, "One JSON object a line");
+                    "Also time Gloo, which must detect the fault, form a new group and start over");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "Exit code 1 if a survivor did not finish the round, or survivors hold different bytes.\n"
+      "Exits with code 1 if a surviving peer did not finish the round, or if the results are "
+      "wrong\n"
+      "or differ between peers.\n"
       "Examples:\n"
       "  moshpit bench kill --peers 4 --bytes 64M --at 0.4\n"
       "  moshpit bench kill --peers 5 --victims 2 --freeze --json");

@@ -103,7 +103,7 @@ int run_member(const BenchKillMember& part) {
   if (!peer) return output.fail(peer.error());
   output.event({{"event", "member"}, {"invite", peer->invite().text()}});
   if (!wait_for_members(*peer, {}, output, interrupt)) {
-    return output.fail(Error(ErrorCode::unreachable, "The other peers of the bench did not come."));
+    return output.fail(Error(ErrorCode::unreachable, "The benchmark's other peers did not join."));
   }
   return Member(*peer, part, output, interrupt).run();
 }
@@ -128,7 +128,7 @@ std::vector<std::string> arguments_of(const BenchKillMember& member) {
 
 void declare_bench_kill_member(CLI::App& bench, int& exit_code) {
   auto member = std::make_shared<BenchKillMember>();
-  CLI::App* command = bench.add_subcommand("kill-member", "What 'bench kill' starts");
+  CLI::App* command = bench.add_subcommand("kill-member", "Internal: a process of 'bench kill'");
   command->group("");  // not for a person
   command->add_option("--peers", member->bench.peers);
   command->add_option("--bytes", member->bench.bytes);

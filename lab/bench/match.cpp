@@ -31,7 +31,7 @@ class BenchMatch {
   // Returns the program's exit code.
   int run() {
     output_.say(
-        fmt::format("{} peers on the grid {}, {} rounds", options_.peers, options_.grid, rounds_));
+        fmt::format("{} peers on grid {}, {} rounds", options_.peers, options_.grid, rounds_));
     for (std::uint64_t index = 0; index < options_.peers; ++index) {
       const auto started = members_.start(arguments_of({options_, index, invite_}));
       if (!started) return output_.fail(started.error());
@@ -71,13 +71,17 @@ class BenchMatch {
       line["median_ms"] = quantile(times, 0.5);
       line["p95_ms"] = quantile(times, 0.95);
       line["max_ms"] = times.back();
-      output_.say("from the last member's announcement until the group stood at all members:");
-      output_.say(fmt::format("median {:.1f} ms, 95 % within {:.1f} ms, at most {:.1f} ms",
+      output_.say(
+          "matchmaking time, from the last peer's announcement until all know their group:");
+      output_.say(fmt::format("median {:.1f} ms, p95 {:.1f} ms, max {:.1f} ms",
                               quantile(times, 0.5), quantile(times, 0.95), times.back()));
     }
-    output_.say(fmt::format("{} full groups, {} others; {:.1f} % of the rounds in a group",
-                            log_.full_groups(), log_.other_groups(), 100 * log_.grouped()));
+    output_.say(
+        fmt::format("{} full groups, {} of other sizes; peers found a group in {:.1f} % of rounds",
+                    log_.full_groups(), log_.other_groups(), 100 * log_.grouped()));
     if (options_.outbound_only > 0) {
+      output_.say(fmt::format("every peer found a group in at least {:.1f} % of its rounds",
+                              100 * log_.least_grouped()));
       Verdict{"% of its rounds in a group, of the peer with the fewest", 100 * log_.least_grouped(),
               Verdict::Bound::at_least, 100 * enough_grouped}
           .tell(output_);
@@ -109,13 +113,14 @@ int bench_match(BenchMatchOptions options) {
   if (!grid) return output.fail(grid.error());
   if (grid->places() != options.peers) {
     return output.fail(Error(ErrorCode::invalid_argument,
-                             fmt::format("The grid {} has {} places and {} peers do not fill it: "
-                                         "groups with holes are not what is measured here.",
+                             fmt::format("Grid {} has {} places, but there are {} peers. This "
+                                         "benchmark needs a full grid: change --peers or --grid.",
                                          options.grid, grid->places(), options.peers)));
   }
   if (options.outbound_only >= options.peers) {
     return output.fail(Error(ErrorCode::invalid_argument,
-                             fmt::format("{} of {} peers accept no connections: at least one must.",
+                             fmt::format("--outbound-only is {} with {} peers. Lower it: at least "
+                                         "one peer must accept connections.",
                                          options.outbound_only, options.peers)));
   }
   return BenchMatch(options, *grid, output, interrupt).run();
@@ -125,28 +130,30 @@ int bench_match(BenchMatchOptions options) {
 
 void declare_bench_match(CLI::App& bench, int& exit_code) {
   auto options = std::make_shared<BenchMatchOptions>();
-  CLI::App* command = bench.add_subcommand(
-      "match", "From the last member's announcement until a full group stands");
-  command->add_option("--peers", options->peers, "Processes")
+  CLI::App* command =
+      bench.add_subcommand("match", "Time matchmaking: how long peers take to form a group");
+  command->add_option("--peers", options->peers, "Number of peer processes")
       ->capture_default_str()
       ->check(CLI::Range(2, 256));
-  command->add_option("--rounds", options->rounds, "Rounds of each peer, at least")
+  command->add_option("--rounds", options->rounds, "Minimum number of rounds per peer")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
-  command->add_option("--grid", options->grid,
-                      "Grid that the peers fill, as 4 or 2x2; without it, one group of all");
+  command->add_option(
+      "--grid", options->grid,
+      "Grid, for example 4 or 2x2; the peers must fill it (default: one group of all peers)");
   command
       ->add_option("--outbound-only", options->outbound_only,
-                   "So many of the peers accept no connections")
+                   "Number of peers that act as if behind NAT or a firewall")
       ->capture_default_str();
   command
       ->add_option("--seed", options->seed,
-                   "Of the pauses, 50 to 100 ms, before each peer begins a step")
+                   "Random seed for each peer's 50-100 ms pause before a step")
       ->capture_default_str();
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "Exit code 1 if a group was not full; with --outbound-only, if more than one round in twenty "
-      "was spent alone.\n"
+      "Exits with code 1 if a group was not full or, with --outbound-only, if peers found no "
+      "group\n"
+      "in more than 5 % of rounds.\n"
       "Examples:\n"
       "  moshpit bench match --peers 4 --rounds 50\n"
       "  moshpit bench match --peers 16 --grid 4x4 --json\n"

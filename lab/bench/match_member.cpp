@@ -91,7 +91,7 @@ int run_member(const BenchMatchMember& member) {
   if (!peer) return output.fail(peer.error());
   output.event({{"event", "member"}, {"invite", peer->invite().text()}});
   if (!wait_for_members(*peer, {}, output, interrupt)) {
-    return output.fail(Error(ErrorCode::unreachable, "The other peers of the bench did not come."));
+    return output.fail(Error(ErrorCode::unreachable, "The benchmark's other peers did not join."));
   }
   return find_groups(*peer, member, output, interrupt);
 }
@@ -120,7 +120,7 @@ std::vector<std::string> arguments_of(const BenchMatchMember& member) {
 
 void declare_bench_match_member(CLI::App& bench, int& exit_code) {
   auto member = std::make_shared<BenchMatchMember>();
-  CLI::App* command = bench.add_subcommand("match-member", "What 'bench match' starts");
+  CLI::App* command = bench.add_subcommand("match-member", "Internal: a process of 'bench match'");
   command->group("");  // not for a person
   command->add_option("--peers", member->bench.peers);
   command->add_option("--rounds", member->bench.rounds);

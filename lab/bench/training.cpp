@@ -109,8 +109,8 @@ void tell_standstill(const BenchTrainingOptions& options, const std::vector<doub
                      double floor, const Output& output) {
   const double median = quantile(steps, 0.5);
   output.say(fmt::format(
-      "{:<12} training stands still for {:.3f} s a step (median of {}, {:.3f} to "
-      "{:.3f} s), {:.1f} x the floor",
+      "{:<12} each averaging step blocks training for {:.3f} s (median of {}, range {:.3f} to "
+      "{:.3f} s), {:.1f} x the copy baseline",
       name_of(options.mode), median, steps.size(), steps.front(), steps.back(), median / floor));
   output.event({{"event", "report"},
                 {"mode", name_of(options.mode)},
@@ -133,7 +133,8 @@ int bench_training(const BenchTrainingOptions& options) {
   if (!peer) return output.fail(peer.error());
   auto other = Peer::join_run(peer->invite(), plan.model, plan.elements, {});
   if (!other) return output.fail(other.error());
-  output.say(fmt::format("2 peers train {} parameters with two moments each", options.parameters));
+  output.say(fmt::format("2 peers train {} parameters with Adam-sized optimizer state",
+                         options.parameters));
   auto theirs =
       std::async(std::launch::async, [&] { return stand_still(*other, other_model, interrupt); });
   const auto steps = stand_still(*peer, model, interrupt);
@@ -142,7 +143,7 @@ int bench_training(const BenchTrainingOptions& options) {
   if (!steps) return output.fail(steps.error());
   if (steps->empty()) {
     return output.fail(Error(ErrorCode::unreachable,
-                             "The two peers met in no step that counts: take more --steps."));
+                             "The two peers did not average in any measured step. Raise --steps."));
   }
   tell_standstill(options, *steps, floor, output);
   return 0;
@@ -152,21 +153,21 @@ int bench_training(const BenchTrainingOptions& options) {
 
 void declare_bench_training(CLI::App& bench, int& exit_code) {
   auto options = std::make_shared<BenchTrainingOptions>();
-  CLI::App* command =
-      bench.add_subcommand("training", "How long training stands still for an averaging step");
+  CLI::App* command = bench.add_subcommand(
+      "training", "Measure how long an averaging step blocks the training thread");
   command
       ->add_option("--parameters", options->parameters,
-                   "Of the model; 16M are 2^24, and take 3 GB of memory")
+                   "Number of model parameters (default: 16M = 2^24, which needs 3 GB of memory)")
       ->transform(CLI::AsSizeValue(false))
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 28));
-  command->add_option("--steps", options->steps, "Averaging steps that are measured")
+  command->add_option("--steps", options->steps, "Number of averaging steps to measure")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
   declare_mode(*command, options->mode);
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "Processor time of the thread that trains, inside Trainer::after_batch() and without the\n"
-      "optimizer's step. The floor copies what is averaged out of the model and back into it.\n"
+      "Reports the training thread's CPU time in Trainer::after_batch(), excluding the optimizer\n"
+      "step. The baseline copies the averaged values out of the model and back.\n"
       "Examples:\n"
       "  moshpit bench training\n"
       "  moshpit bench training --parameters 4M --mode collective --json");

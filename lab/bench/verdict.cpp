@@ -1,6 +1,5 @@
 #include "lab/bench/verdict.hpp"
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace moshpit {
@@ -13,8 +12,6 @@ void Verdict::tell(const Output& output) const {
                 {"bound", direction},
                 {"wanted", wanted},
                 {"kept", kept()}});
-  output.say(fmt::format("{} {:.4g} {}, {} {:.4g} wanted", kept() ? "kept:  " : "MISSED:", found,
-                         what, direction, wanted));
 }
 
 }  // namespace moshpit

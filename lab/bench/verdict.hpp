@@ -1,5 +1,5 @@
-// Verdict: what moshpit is to reach, beside what a benchmark has just measured, in the same words
-// for everybody who runs it. The figures that are wanted stand where they are compared.
+// Verdict: a measurement beside a reference figure, as the JSON event "verdict". It is part of the
+// --json output only, and never decides an exit code.
 #pragma once
 
 #include <string>

@@ -12,8 +12,7 @@
 namespace moshpit {
 
 void declare_bench(CLI::App& program, int& exit_code) {
-  CLI::App* command =
-      program.add_subcommand("bench", "Measure how fast moshpit is on this machine");
+  CLI::App* command = program.add_subcommand("bench", "Measure moshpit's speed on this machine");
   command->require_subcommand(1);
   declare_bench_match(*command, exit_code);
   declare_bench_match_member(*command, exit_code);

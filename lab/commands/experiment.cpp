@@ -24,7 +24,7 @@ namespace {
 template <class Options, class Run>
 void when_called(CLI::App& command, const std::shared_ptr<Options>& options, Run run,
                  int& exit_code) {
-  command.add_flag("--json", options->json, "One JSON object a line");
+  command.add_flag("--json", options->json, "Print one JSON object per line");
   command.callback([options, run, &exit_code] {
     const Output output(options->json);
     const Interrupt interrupt;
@@ -35,43 +35,48 @@ void when_called(CLI::App& command, const std::shared_ptr<Options>& options, Run
 void declare_results(CLI::App& command, std::string& folder) {
   command
       .add_option("--results", folder,
-                  "Folder in which finished runs are kept, and found again by the next call")
+                  "Folder that caches finished runs, so that an interrupted experiment resumes")
       ->capture_default_str();
 }
 
 void declare_resnet(CLI::App& experiment, int& exit_code) {
   auto options = std::make_shared<ResNetExperiment>();
-  CLI::App* command = experiment.add_subcommand(
-      "resnet", "Moshpit SGD, all-reduce, a parameter server and gossip on the paper's devices");
+  CLI::App* command =
+      experiment.add_subcommand("resnet",
+                                "Compare Moshpit SGD with all-reduce, a parameter server and "
+                                "gossip SGD on the paper's clusters (simulated)");
   command
-      ->add_option("--cluster", options->cluster, "homogeneous (16 devices) or heterogeneous (81)")
+      ->add_option("--cluster", options->cluster,
+                   "Simulated cluster: homogeneous (16 GPUs) or heterogeneous (81 GPUs)")
       ->check(CLI::IsMember({"homogeneous", "heterogeneous"}))
       ->capture_default_str();
   command
       ->add_option("--model", options->model,
-                   "resnet, a small residual network; or mlp, one hidden layer")
+                   "Model: resnet (a small ResNet) or mlp (one hidden layer)")
       ->check(CLI::IsMember({"mlp", "resnet"}))
       ->capture_default_str();
   std::vector<std::string> words;
   for (const MethodDescription& method : methods) words.emplace_back(method.word);
   command
-      ->add_option("--methods", options->methods,
-                   "Compare only these, as ar-sgd,ad-psgd,moshpit-sgd-overlap")
+      ->add_option(
+          "--methods", options->methods,
+          "Comma-separated methods to compare, for example ar-sgd,ad-psgd,moshpit-sgd-overlap")
       ->delimiter(',')
       ->check(CLI::IsMember(words));
   command
       ->add_option("--passes", options->passes,
-                   "Over the training set, on 16 devices; without it as many as fit the time")
+                   "Epochs on the 16-GPU cluster (default: 10, fewer with --quick)")
       ->check(number_from(0.01, 10'000.0));
   command->add_option("--data", options->data,
-                      "Folder with a data set in IDX format; digits are drawn without it");
-  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
-  command->add_option("--seeds", options->seeds, "Runs of each method as it is compared")
+                      "Folder with a dataset in IDX format (default: synthetic digits)");
+  command->add_flag("--quick", options->quick,
+                    "Run a smaller version that takes about 20 minutes on 2 CPU cores");
+  command->add_option("--seeds", options->seeds, "Number of seeds to evaluate each method with")
       ->check(whole_number())
       ->check(CLI::Range(1, 100))
       ->capture_default_str();
   declare_results(*command, options->results);
-  command->add_option("--plot", options->plot, "Draw accuracy against time into this SVG file");
+  command->add_option("--plot", options->plot, "Plot accuracy against time to this SVG file");
   command->footer(
       "Examples:\n"
       "  moshpit experiment resnet --cluster heterogeneous --quick --data fashion-mnist\n"
@@ -82,16 +87,19 @@ void declare_resnet(CLI::App& experiment, int& exit_code) {
 
 void declare_albert(CLI::App& experiment, int& exit_code) {
   auto options = std::make_shared<AlbertExperiment>();
-  CLI::App* command = experiment.add_subcommand(
-      "albert", "A small ALBERT on 66 unequal peers that come and go, and on one fast machine");
-  command->add_option("--data", options->data, "File or folder of text")->required();
-  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
+  CLI::App* command =
+      experiment.add_subcommand("albert",
+                                "Train a small ALBERT on 66 heterogeneous preemptible peers and on "
+                                "one fast machine (simulated)");
+  command->add_option("--data", options->data, "Text file, or folder of text files, to train on")
+      ->required();
+  command->add_flag("--quick", options->quick,
+                    "Run a smaller version that takes about 20 minutes on 2 CPU cores");
   command
-      ->add_option("--steps", options->steps,
-                   "Of the optimizer; without it, 40 with --quick and else 500")
+      ->add_option("--steps", options->steps, "Optimizer steps (default: 500, or 40 with --quick)")
       ->check(CLI::Range(5, 1'000'000));
   declare_results(*command, options->results);
-  command->add_option("--plot", options->plot, "Draw loss against time into this SVG file");
+  command->add_option("--plot", options->plot, "Plot loss against time to this SVG file");
   command->footer(
       "Examples:\n"
       "  moshpit experiment albert --quick --data classic-books --plot albert.svg\n"
@@ -101,59 +109,73 @@ void declare_albert(CLI::App& experiment, int& exit_code) {
 
 void declare_kills(CLI::App& experiment, int& exit_code) {
   auto options = std::make_shared<KillsExperiment>();
-  CLI::App* command = experiment.add_subcommand(
-      "kills", "The loss of a run whose peers are killed all the time, and of one left alone");
+  CLI::App* command =
+      experiment.add_subcommand("kills",
+                                "Compare the test loss of a run whose peers are repeatedly killed "
+                                "with that of a run without failures (simulated)");
   SurvivalPlan& plan = options->plan;
-  command->add_option("--peers", plan.peers, "Peers at a time")
+  command->add_option("--peers", plan.peers, "Number of concurrent peers")
       ->check(CLI::Range(2, 4096))
       ->capture_default_str();
-  command->add_option("--kills", plan.kills, "That many die, and as many come in their places")
+  command
+      ->add_option("--kills", plan.kills, "Total number of peers to kill; a new peer replaces each")
       ->check(CLI::Range(0, 1'000'000))
       ->capture_default_str();
-  command->add_option("--batches", plan.batches, "Of a peer that lives to the end, 1 s each")
+  command
+      ->add_option(
+          "--batches", plan.batches,
+          "Batches trained by a peer that is never killed; each takes 1 s of simulated time")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
   command->add_option("--period", plan.period, "Local steps between averaging steps")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
-  command->add_option("--seed", plan.seed, "Of everything that is drawn")->capture_default_str();
+  command->add_option("--seed", plan.seed, "Random seed")->capture_default_str();
   declare_mode(*command, plan.mode);
   command->add_option("--data", options->data,
-                      "Folder with labelled images; digits are drawn without it");
+                      "Folder with labelled images (default: synthetic digits)");
   command->footer("Example: moshpit experiment kills --peers 16 --kills 100 --batches 400");
   when_called(*command, options, run_kills_experiment, exit_code);
 }
 
 void declare_preemption(CLI::App& experiment, int& exit_code) {
   auto options = std::make_shared<PreemptionExperiment>();
-  CLI::App* command = experiment.add_subcommand(
-      "preemption", "Real processes on this machine that are killed while they train together");
+  CLI::App* command =
+      experiment.add_subcommand("preemption",
+                                "Train with real processes on this machine, kill them at random, "
+                                "and compare the loss with single-process training");
   PreemptionPlan& plan = options->plan;
-  command->add_option("--data", plan.data,
-                      "Text to train on, file or folder; of other models, as 'moshpit run' has it");
+  command->add_option(
+      "--data", plan.data,
+      "Training data, as for 'moshpit run': text for ALBERT, images for the other models");
   declare_run_settings(*command, plan.settings);
-  command->add_option("--peers", options->peers, "Processes at a time; their group is one")
+  command
+      ->add_option("--peers", options->peers,
+                   "Number of concurrent peer processes; they average in one group")
       ->check(CLI::Range(2, 16))
       ->capture_default_str();
-  command->add_option("--steps", plan.steps, "Of all together; without it, 400 or 1200")
+  command
+      ->add_option("--steps", plan.steps,
+                   "Global optimizer steps (default: 1200, or 400 with --quick)")
       ->check(CLI::Range(1, 1'000'000));
-  command->add_option("--target-batch", plan.target_batch, "Samples of all together in a step")
+  command
+      ->add_option("--target-batch", plan.target_batch,
+                   "Global batch size: samples per step, summed over all peers")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  command
-      ->add_option("--kill-every", plan.kill_every,
-                   "Seconds from one SIGKILL to the next, on the mean")
+  command->add_option("--kill-every", plan.kill_every, "Mean seconds between two kills (SIGKILL)")
       ->check(number_from(0.1, 1e6))
       ->capture_default_str();
-  command->add_option("--away", plan.away, "Seconds until a new process comes, on the mean")
+  command->add_option("--away", plan.away, "Mean seconds until a killed process is replaced")
       ->check(number_from(0.0, 1e6))
       ->capture_default_str();
-  command->add_option("--seed", plan.seed, "Of everything that is drawn")->capture_default_str();
-  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
+  command->add_option("--seed", plan.seed, "Random seed")->capture_default_str();
+  command->add_flag("--quick", options->quick,
+                    "Run a smaller version that takes about 20 minutes on 2 CPU cores");
   declare_results(*command, options->results);
-  command->add_option("--plot", options->plot, "Draw the losses into this SVG file");
+  command->add_option("--plot", options->plot, "Plot the training loss to this SVG file");
   command->footer(
-      "Exit code 1 if no peer came to the end of the run, or if it hung.\n"
+      "Exits with code 1 if the run hangs or no peer finishes it.\n"
       "Examples:\n"
       "  moshpit experiment preemption --quick --data classic-books --plot preemption.svg");
   command->parse_complete_callback([command, options] {
@@ -169,39 +191,42 @@ void declare_preemption(CLI::App& experiment, int& exit_code) {
 
 void declare_federated(CLI::App& experiment, int& exit_code) {
   auto options = std::make_shared<FederatedExperiment>();
-  CLI::App* command = experiment.add_subcommand(
-      "federated", "Peers that keep one-sided data and come and go, beside FedAvg with a server");
+  CLI::App* command =
+      experiment.add_subcommand("federated",
+                                "Compare Moshpit SGD with server-based FedAvg on non-IID data, "
+                                "while peers leave and rejoin (simulated)");
   FederatedPlan& plan = options->plan;
   command->add_option("--data", options->data,
-                      "Folder with labelled images; digits are drawn without it");
-  command->add_option("--peers", plan.peers, "Peers at a time")
+                      "Folder with labelled images (default: synthetic digits)");
+  command->add_option("--peers", plan.peers, "Number of concurrent peers")
       ->check(CLI::Range(4, 1024))
       ->capture_default_str();
   command
       ->add_option("--concentration", plan.concentration,
-                   "Of the Dirichlet split by class: the smaller, the more one-sided")
+                   "Concentration (alpha) of the Dirichlet label split; smaller is more non-IID")
       ->check(number_from(0.001, 1e6))
       ->capture_default_str();
   command
       ->add_option("--outbound-only", plan.outbound_only,
-                   "Share of peers that accept no connection")
+                   "Fraction of peers behind NAT or a firewall (outbound-only)")
       ->check(number_from(0.0, 0.95))
       ->capture_default_str();
   command
       ->add_option("--departures", plan.departures,
-                   "So often a peer leaves or dies in the run, on the mean")
+                   "Mean number of times that each peer leaves or crashes during the run")
       ->check(number_from(0.0, 100.0))
       ->capture_default_str();
   command->add_option("--period", plan.period, "Local steps between averaging steps")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
-  command->add_option("--seeds", options->seeds, "Runs of each method as it is compared")
+  command->add_option("--seeds", options->seeds, "Number of seeds to evaluate each method with")
       ->check(CLI::Range(1, 100))
       ->capture_default_str();
-  command->add_option("--seed", plan.seed, "The first of them")->capture_default_str();
-  command->add_flag("--quick", options->quick, "In some 20 minutes of two processors");
+  command->add_option("--seed", plan.seed, "First random seed")->capture_default_str();
+  command->add_flag("--quick", options->quick,
+                    "Run a smaller version that takes about 20 minutes on 2 CPU cores");
   declare_results(*command, options->results);
-  command->add_option("--plot", options->plot, "Draw accuracy against samples into this SVG file");
+  command->add_option("--plot", options->plot, "Plot accuracy against samples to this SVG file");
   command->footer(
       "Examples:\n"
       "  moshpit experiment federated --quick --data fashion-mnist --plot federated.svg\n"
@@ -212,10 +237,10 @@ void declare_federated(CLI::App& experiment, int& exit_code) {
 }  // namespace
 
 void declare_experiment(CLI::App& program, int& exit_code) {
-  CLI::App* experiment = program.add_subcommand(
-      "experiment",
-      "Experiments of the paper with real gradients: preemption with real processes, the others in "
-      "virtual time");
+  CLI::App* experiment =
+      program.add_subcommand("experiment",
+                             "Run the paper's training experiments: 'preemption' with real "
+                             "processes, the others in simulated time");
   experiment->require_subcommand(1);
   experiment->footer("Example: moshpit experiment resnet --quick --plot resnet.svg");
   declare_resnet(*experiment, exit_code);

@@ -8,9 +8,10 @@ namespace moshpit {
 namespace {
 
 Error cannot_write(const std::string& file) {
-  return Error(ErrorCode::io, fmt::format("the picture cannot be written to '{}': name a file in a "
-                                          "folder that exists and that you may write to",
-                                          file));
+  return Error(
+      ErrorCode::io,
+      fmt::format("Cannot write the plot to '{}'. Choose a file in an existing, writable folder.",
+                  file));
 }
 
 }  // namespace

@@ -7,18 +7,17 @@ namespace moshpit {
 
 void declare_simulate(CLI::App& program, int& exit_code) {
   CLI::App* simulate =
-      program.add_subcommand("simulate", "Experiments of the paper, on this machine alone");
+      program.add_subcommand("simulate", "Run the protocol in a simulated network");
   simulate->require_subcommand(1);
   simulate->footer(
       "Examples:\n"
-      "  moshpit simulate advise --peers 1000 --vector 72000000   which grid to take, and why\n"
-      "  moshpit simulate averaging --table   the paper's table beside ours\n"
+      "  moshpit simulate advise --peers 1000 --vector 72000000\n"
+      "  moshpit simulate averaging --table\n"
       "  moshpit simulate averaging --peers 512 --grid 10x10x10 --placement keys\n"
       "  moshpit simulate mixing --peers 1024 --groups 32\n"
-      "  moshpit simulate swarm --peers 256 --grid 16x16   the whole protocol in virtual time\n"
-      "  moshpit simulate reshape   a swarm that grows and shrinks\n"
-      "  moshpit simulate replay 7 --scenario test/scenarios/crash.toml   one seed, message by "
-      "message");
+      "  moshpit simulate swarm --peers 256 --grid 16x16\n"
+      "  moshpit simulate reshape\n"
+      "  moshpit simulate replay 7 --scenario test/scenarios/crash.toml");
   declare_simulate_advise(*simulate, exit_code);
   declare_simulate_averaging(*simulate, exit_code);
   declare_simulate_mixing(*simulate, exit_code);

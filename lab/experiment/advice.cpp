@@ -80,29 +80,30 @@ std::size_t restarts_enough(std::size_t restarts) {
 
 Result<void> check(const AdvicePlan& plan) {
   if (plan.peers < 2 || plan.peers > peers_limit) {
-    return refusal(fmt::format("{} peers: choose 2 to {}", plan.peers, peers_limit));
-  }
-  if (plan.vector_bytes == 0) return refusal("a vector of 0 bytes: say how large yours is");
-  if (plan.group_max < 2 || plan.group_max > group_size_limit) {
     return refusal(
-        fmt::format("groups of at most {}: choose 2 to {}", plan.group_max, group_size_limit));
+        fmt::format("cannot simulate {} peers: choose 2 to {}", plan.peers, peers_limit));
+  }
+  if (plan.vector_bytes == 0)
+    return refusal("--vector is 0: give the size of your vector in bytes");
+  if (plan.group_max < 2 || plan.group_max > group_size_limit) {
+    return refusal(fmt::format("--group-max {} is out of range: choose 2 to {}", plan.group_max,
+                               group_size_limit));
   }
   if (!(plan.target > 0 && plan.target < 1)) {
-    return refusal(
-        fmt::format("a target of {} is no use: choose an error above 0 and below 1, the "
-                    "error at the beginning",
-                    plan.target));
+    return refusal(fmt::format(
+        "--target {} is out of range: choose an error above 0 and below 1 (the initial error)",
+        plan.target));
   }
   if (!(plan.failure_rate >= 0 && plan.failure_rate < 1)) {
-    return refusal(fmt::format(
-        "with a failure rate of {} nobody averages: choose 0 or more, below 1", plan.failure_rate));
+    return refusal(fmt::format("--failure-rate {} is out of range: choose at least 0 and below 1",
+                               plan.failure_rate));
   }
   if (!(plan.network.latency >= 0 && std::isfinite(plan.network.latency))) {
-    return refusal("the latency is no time: write milliseconds, as in 20");
+    return refusal("--latency is invalid: give 0 or more milliseconds, such as 20");
   }
   const auto is_good = [](double bandwidth) { return bandwidth > 0 && std::isfinite(bandwidth); };
   if (!std::ranges::all_of(plan.network.bandwidths, is_good)) {
-    return refusal("the bandwidth is none: write Mbit/s above 0, as in 100");
+    return refusal("--bandwidth is invalid: give more than 0 Mbit/s, such as 100");
   }
   return {};
 }

@@ -38,7 +38,7 @@ Result<Kind> parse(const std::array<Word<Kind>, Count>& words, std::string_view 
     if (word == asked) return kind;
     known += fmt::format("{}{}", known.empty() ? "" : ", ", word);
   }
-  return refusal(fmt::format("there is no {} '{}': choose one of {}", option, asked, known));
+  return refusal(fmt::format("unknown {} '{}': choose one of {}", option, asked, known));
 }
 
 template <class Kind, std::size_t Count>
@@ -57,7 +57,7 @@ constexpr std::uint64_t rounds_limit = 100'000'000;
 
 std::optional<std::string> objection_to_peers(const AveragingPlan& plan) {
   if (plan.peers < 2 || plan.peers > peers_limit) {
-    return fmt::format("{} peers: choose 2 to {}", plan.peers, peers_limit);
+    return fmt::format("cannot simulate {} peers: choose 2 to {}", plan.peers, peers_limit);
   }
   // With keys several groups share one, as in the product.
   if (plan.algorithm == Algorithm::moshpit && plan.placement == Placement::fixed &&
@@ -68,7 +68,7 @@ std::optional<std::string> objection_to_peers(const AveragingPlan& plan) {
         plan.peers, plan.grid.places(), plan.grid.text());
   }
   if (plan.group_size < 2) {
-    return fmt::format("groups of {} average nothing: choose a group size of 2 or more",
+    return fmt::format("groups of {} cannot average: choose a --group-size of 2 or more",
                        plan.group_size);
   }
   return std::nullopt;
@@ -77,19 +77,19 @@ std::optional<std::string> objection_to_peers(const AveragingPlan& plan) {
 // Written so that what is not a number does not pass either.
 std::optional<std::string> objection_to_rounds(const AveragingPlan& plan) {
   if (!(plan.failure_rate >= 0 && plan.failure_rate <= 1)) {
-    return fmt::format("a failure rate of {} is no probability: choose 0 to 1", plan.failure_rate);
+    return fmt::format("a failure rate of {} is not a probability: choose 0 to 1",
+                       plan.failure_rate);
   }
   if (!(plan.target > 0 && plan.target <= 1)) {
     return fmt::format(
-        "a target of {} is no use: choose an error above 0 and at most 1, the error "
-        "at the beginning",
+        "--target {} is out of range: choose an error above 0 and at most 1 (the initial error)",
         plan.target);
   }
   const std::uint64_t rounds = std::uint64_t{plan.rounds_max} * plan.restarts;
   if (rounds == 0 || rounds > rounds_limit) {
     return fmt::format(
-        "{} restarts of {} rounds: choose at least 1 of each, and together at most "
-        "{} rounds",
+        "cannot run {} restarts of {} rounds: choose at least 1 of each, and at most {} rounds in "
+        "total",
         plan.restarts, plan.rounds_max, rounds_limit);
   }
   return std::nullopt;

@@ -7,8 +7,8 @@ namespace moshpit {
 Result<DevicesFile> DevicesFile::parse(std::string_view text) {
   toml::parse_result file = toml::parse(text);
   if (!file) {
-    return Error(ErrorCode::bad_data,
-                 fmt::format("The devices file is no TOML: {}.", file.error().description()));
+    return Error(ErrorCode::bad_data, fmt::format("The devices file is not valid TOML: {}.",
+                                                  file.error().description()));
   }
   return DevicesFile(std::move(file).table());
 }
@@ -27,7 +27,7 @@ const toml::table* DevicesFile::table(const std::string& path) {
 }
 
 void DevicesFile::object(const std::string& sentence) {
-  if (!problem_) problem_ = Error(ErrorCode::bad_data, "The devices file: " + sentence + ".");
+  if (!problem_) problem_ = Error(ErrorCode::bad_data, "Invalid devices file: " + sentence + ".");
 }
 
 }  // namespace moshpit

@@ -15,13 +15,14 @@ Result<void> check(const MixingPlan& plan) {
     return Error(ErrorCode::invalid_argument, std::move(message));
   };
   if (plan.peers < 2 || plan.peers > peers_limit) {
-    return refusal(fmt::format("{} peers: choose 2 to {}", plan.peers, peers_limit));
+    return refusal(
+        fmt::format("cannot simulate {} peers: choose 2 to {}", plan.peers, peers_limit));
   }
   if (plan.groups < 1 || plan.groups > plan.peers) {
     return refusal(fmt::format("{} peers cannot form {} groups: choose 1 to {} groups", plan.peers,
                                plan.groups, plan.peers));
   }
-  if (plan.trials < 1) return refusal("no trial, no measurement: choose 1 or more trials");
+  if (plan.trials < 1) return refusal("--trials is 0: choose 1 or more");
   return {};
 }
 

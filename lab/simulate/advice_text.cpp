@@ -58,37 +58,35 @@ std::string theory_of_rounds(const AdvicePlan& plan, const Candidate& candidate)
   const Grid& grid = candidate.grid;
   if (plan.failure_rate == 0 && plan.peers == grid.places()) {
     return fmt::format(
-        "the grid is full and nobody fails, so that the mean is exact after {}, one for each "
-        "dimension",
+        "the grid is full and no peer fails, so the mean is exact after {}, one per dimension",
         count_of(grid.dimensions(), "round"));
   }
   const double absent = plan.failure_rate * static_cast<double>(plan.peers);
   const double alone = candidate.round.groups + absent;
-  std::string text = fmt::format("{} peers on {} places form {:.3g} groups on the mean", plan.peers,
+  std::string text = fmt::format("{} peers on {} places form {:.3g} groups on average", plan.peers,
                                  grid.places(), candidate.round.groups);
-  if (absent > 0) text += fmt::format(", and {:.2g} are absent, each a group of its own", absent);
-  return text + fmt::format(
-                    "; if chance alone mixed them, a round would leave (r-1)/(N-1) = {:.3g} of the "
-                    "error",
-                    (alone - 1) / static_cast<double>(plan.peers - 1));
+  if (absent > 0) text += fmt::format(", and {:.2g} absent peers count as groups of one", absent);
+  return text +
+         fmt::format(
+             "; with random groups, each round would multiply the error by (r-1)/(N-1) = {:.3g}",
+             (alone - 1) / static_cast<double>(plan.peers - 1));
 }
 
 std::string why_so_many_rounds(const AdvicePlan& plan, const Advised& best) {
   const std::uint32_t restarts = advice_restarts(plan.peers);
   return fmt::format(
-      "Rounds: {}. Simulated with the product's keys, at least {} of {} came to an error of {:g} "
-      "within {} (the mean is {:.1f}).",
+      "Rounds: {}. In a simulation of moshpit's grouping, at least {} of {} reached an error of "
+      "{:g} within {} (mean {:.1f}).",
       theory_of_rounds(plan, best.candidate), restarts_enough(restarts),
-      count_of(restarts, "restart"), plan.target, count_of(*best.rounds, "round"),
-      best.rounds_mean);
+      count_of(restarts, "trial"), plan.target, count_of(*best.rounds, "round"), best.rounds_mean);
 }
 
 std::string why_so_long(const AdvicePlan& plan, const Advised& best) {
   const RoundCost& round = best.candidate.round;
   std::string text = fmt::format(
-      "Seconds: in a group of M a peer sends and receives 2(M-1)/M of the vector, {} on the mean, "
-      "which takes the slowest group {}; {} latencies of {:g} ms ({} for matching, {} for the "
-      "all-reduce, as measured in the simulated world) add {}",
+      "Seconds: in a group of M, each peer sends and receives 2(M-1)/M of the vector, {} on "
+      "average, which takes the slowest group {}; {} latencies of {:g} ms ({} for matchmaking, {} "
+      "for the all-reduce, as measured in the simulator) add {}",
       megabytes(round.bytes_per_peer), seconds(round.transfer_seconds),
       matching_latencies + reducing_latencies, 1000 * plan.network.latency, matching_latencies,
       reducing_latencies, seconds(round.latency_seconds));
@@ -101,7 +99,7 @@ std::string why_so_long(const AdvicePlan& plan, const Advised& best) {
 
 std::string about_unequal_lines(const RoundCost& round) {
   return fmt::format(
-      "Lines: that is with slices balanced by bandwidth, where {:.0f} % of the peers are too slow "
+      "Bandwidth: this assumes slices sized by bandwidth, where {:.0f} % of the peers are too slow "
       "to own one. With equal slices a round takes {}.",
       100 * round.peers_without_slice,
       seconds(round.overhead_seconds() + round.equal_slices_seconds));
@@ -116,7 +114,7 @@ const Advised* best_with(const std::vector<Advised>& ranked, Condition condition
 }
 
 std::string described(const Advised& one) {
-  return fmt::format("{} ({} of {}: {} a step)", short_text(one.candidate.grid),
+  return fmt::format("{} ({} of {}: {} per step)", short_text(one.candidate.grid),
                      count_of(*one.rounds, "round"), seconds(one.candidate.round.seconds()),
                      seconds(one.seconds_per_step()));
 }
@@ -129,7 +127,8 @@ void add_alternative(const std::vector<Advised>& ranked, std::vector<std::string
   });
   if (!other) return;
   reasons.push_back(
-      fmt::format("Instead: the best of another number of dimensions is {}.", described(*other)));
+      fmt::format("Alternative: the best grid with a different number of dimensions is {}.",
+                  described(*other)));
 }
 
 void add_crowd(const std::vector<Advised>& ranked, std::vector<std::string>& reasons) {
@@ -137,15 +136,15 @@ void add_crowd(const std::vector<Advised>& ranked, std::vector<std::string>& rea
   const Advised* roomy = best_with(ranked, [](const auto& one) { return !one.crowded(); });
   const Advised* crowded = best_with(ranked, [](const auto& one) { return one.crowded(); });
   const std::string danger =
-      "where there are more peers than places, several groups share a key and the mean is never "
-      "exact";
+      "with more peers than places, several groups share a grid key and the mean is never exact";
   if (best.candidate.crowded()) {
     reasons.push_back(
-        "Crowd: " + danger + "; it is quicker all the same." +
-        (roomy ? " The best with a place for each is " + described(*roomy) + "." : std::string()));
+        "Overfull grid: " + danger + "; this grid is still the fastest." +
+        (roomy ? " The best grid with a place for every peer is " + described(*roomy) + "."
+               : std::string()));
   } else if (crowded && crowded->seconds_per_step() < best.seconds_per_step()) {
-    reasons.push_back(
-        fmt::format("Crowd: {} would be a little quicker, but {}.", described(*crowded), danger));
+    reasons.push_back(fmt::format("Overfull grid: {} would be slightly faster, but {}.",
+                                  described(*crowded), danger));
   }
 }
 
@@ -154,8 +153,8 @@ std::string about_all_reduce(const AdvicePlan& plan) {
   const std::string count =
       tries < 1e6 ? fmt::format("{:.{}f}", tries, tries < 10 ? 1 : 0) : "more than a million";
   return fmt::format(
-      "All-reduce: where any loss voids it, one over all {} peers takes (1-p)^-N = {} tries on the "
-      "mean.",
+      "All-reduce: a plain all-reduce over all {} peers, restarted after any failure, needs "
+      "(1-p)^-N = {} attempts on average.",
       plan.peers, count);
 }
 
@@ -164,18 +163,19 @@ std::string about_all_reduce(const AdvicePlan& plan) {
 std::string advice_sentence(const Advised& best) {
   const Grid& grid = best.candidate.grid;
   const std::string kind = grid.dimensions() == 1
-                               ? "one all-reduce over all"
+                               ? "a single all-reduce group"
                                : fmt::format("groups of at most {}", grid.side());
   return fmt::format(
-      "Take the grid {}, {}, and {} an averaging step: {}, and {} each way for each peer.",
+      "Use grid {} ({}) with {} per averaging step. A step takes {}, and each peer sends and "
+      "receives {}.",
       grid.text(), kind, count_of(*best.rounds, "round"), seconds(best.seconds_per_step()),
       megabytes(best.bytes_per_step()));
 }
 
 std::string advice_table(const std::vector<Advised>& ranked) {
   std::string table =
-      "                                     rounds   seconds  rounds  seconds     MB a\n"
-      "  grid             places   filled    mean  theory  a round  a step   a step   peer, step";
+      "                                    rounds  rounds  seconds  rounds  seconds  MB/peer\n"
+      "  grid             places   filled    mean  theory   /round   /step    /step    /step";
   for (const Advised& one : ranked) table += "\n" + table_line(one);
   return table;
 }

@@ -28,16 +28,16 @@ TEST(AdviceText, NamesTheOtherChoices) {
   const auto crowded = advised("7x7", 64.0 / 49, 9.5, 2);
   EXPECT_NE(advice_sentence(roomy).find("grid 8x8"), std::string::npos);
   EXPECT_NE(reasons({roomy, deeper}).find("is 4x4x4 (3 rounds of 9 s: 27 s"), std::string::npos);
-  EXPECT_EQ(reasons({roomy, deeper}).find("Crowd"), std::string::npos);
-  EXPECT_NE(reasons({roomy, crowded}).find("a little quicker, but"), std::string::npos);
-  EXPECT_NE(reasons({crowded, roomy}).find("quicker all the same"), std::string::npos);
+  EXPECT_EQ(reasons({roomy, deeper}).find("Overfull"), std::string::npos);
+  EXPECT_NE(reasons({roomy, crowded}).find("slightly faster, but"), std::string::npos);
+  EXPECT_NE(reasons({crowded, roomy}).find("still the fastest"), std::string::npos);
 }
 
 TEST(AdviceText, TellsOfTriesOnlyWherePeersFail) {
   AdvicePlan failing = plan;
   failing.failure_rate = .01;
   EXPECT_EQ(reasons({advised("8x8", 1, 10, 2)}).find("All-reduce:"), std::string::npos);
-  EXPECT_NE(reasons({advised("8x8", 1, 10, 2)}, failing).find("= 1.9 tries"), std::string::npos);
+  EXPECT_NE(reasons({advised("8x8", 1, 10, 2)}, failing).find("= 1.9 attempts"), std::string::npos);
 }
 
 TEST(AdviceText, FitsATerminal) {

@@ -111,11 +111,11 @@ int simulate_advise(const AdviseOptions& options) {
   const auto ranked = simulate(*plan, interrupt);
   if (!ranked) return Interrupt::exit_code;
   if (!ranked->front().rounds) {
-    return output.fail(Error(
-        ErrorCode::invalid_argument,
-        fmt::format("no grid comes to an error of {:g} within {} rounds with a failure rate of {}: "
-                    "choose a larger target or fewer failures",
-                    plan->target, advice_rounds_max, plan->failure_rate)));
+    return output.fail(
+        Error(ErrorCode::invalid_argument,
+              fmt::format("No grid reaches an error of {:g} within {} rounds at a failure rate of "
+                          "{}. Raise --target or lower --failure-rate.",
+                          plan->target, advice_rounds_max, plan->failure_rate)));
   }
   print_json(output, *plan, *ranked);
   print(output, *plan, *ranked);
@@ -123,26 +123,29 @@ int simulate_advise(const AdviseOptions& options) {
 }
 
 void declare_network(CLI::App& command, AdviseOptions& options) {
-  CLI::Option* file = command.add_option(
-      "--bandwidth-file", options.bandwidth_file,
-      "A line a peer: up and down in Mbit/s, or one number for both; # begins a comment");
-  command.add_option("--bandwidth", options.bandwidth, "Mbit/s of each peer, up and down")
+  CLI::Option* file = command.add_option("--bandwidth-file", options.bandwidth_file,
+                                         "File with one line per peer: upload and download in "
+                                         "Mbit/s, or one number for both; # starts a comment");
+  command
+      .add_option("--bandwidth", options.bandwidth,
+                  "Upload and download bandwidth of each peer in Mbit/s")
       ->capture_default_str()
       ->excludes(file);
-  command.add_option("--latency", options.latency, "Milliseconds from one peer to another")
+  command.add_option("--latency", options.latency, "One-way latency between peers in milliseconds")
       ->capture_default_str();
 }
 
 void declare_wishes(CLI::App& command, AdvicePlan& plan) {
   command
       .add_option("--failure-rate", plan.failure_rate,
-                  "Chance of each peer to be absent from each round; the others go on without it")
+                  "Probability that a peer misses a round; its group continues without it")
       ->capture_default_str();
   command
       .add_option("--target", plan.target,
-                  "Mean squared error around the mean, as a share of what it was before the step")
+                  "Target mean squared distance from the global mean, relative to its value before "
+                  "the step")
       ->capture_default_str();
-  command.add_option("--group-max", plan.group_max, "Peers in a group at most")
+  command.add_option("--group-max", plan.group_max, "Maximum group size")
       ->check(whole_number())
       ->capture_default_str();
 }
@@ -153,21 +156,23 @@ void declare_simulate_advise(CLI::App& simulate, int& exit_code) {
   auto options = std::make_shared<AdviseOptions>();
   AdvicePlan& plan = options->plan;
   CLI::App* command = simulate.add_subcommand(
-      "advise", "Which grid to take, how many rounds an averaging step, and why");
-  command->add_option("--peers", plan.peers, "N")->check(whole_number())->required();
-  command->add_option("--vector", plan.vector_bytes, "Bytes that are averaged; 64M are 64 MiB")
+      "advise", "Recommend a grid and the number of rounds per averaging step");
+  command->add_option("--peers", plan.peers, "Number of peers")->check(whole_number())->required();
+  command
+      ->add_option("--vector", plan.vector_bytes,
+                   "Size of the averaged vector in bytes (64M = 64 MiB)")
       ->transform(CLI::AsSizeValue(false))
       ->check(whole_number())
       ->required();
   declare_network(*command, *options);
   declare_wishes(*command, plan);
-  command->add_option("--seed", plan.seed, "The same seed gives the same figures")
+  command->add_option("--seed", plan.seed, "Random seed")
       ->check(whole_number())
       ->capture_default_str();
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "The 12 grids that theory likes best are simulated: 50 restarts each up to 6,000 peers, "
-      "fewer for more, 3 for 100,000.\n"
+      "Simulates the 12 grids that are best in theory, with 50 trials each for up to 6,000 peers\n"
+      "and fewer above that (3 for 100,000 peers).\n"
       "Examples:\n"
       "  moshpit simulate advise --peers 1000 --vector 72000000 --failure-rate 0.01\n"
       "  moshpit simulate advise --peers 66 --vector 36000000 --bandwidth-file lines.txt\n"

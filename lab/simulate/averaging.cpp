@@ -51,7 +51,7 @@ Result<AveragingPlan> plan_of(const AveragingOptions& options) {
 std::string title(const AveragingPlan& plan) {
   std::string text(word_of(plan.algorithm));
   if (plan.algorithm == Algorithm::moshpit) {
-    text += fmt::format(" on the grid {}, placement {}", plan.grid.text(), word_of(plan.placement));
+    text += fmt::format(" on grid {}, placement {}", plan.grid.text(), word_of(plan.placement));
   }
   if (plan.algorithm == Algorithm::random_groups) text += fmt::format(" of {}", plan.group_size);
   return text + fmt::format(", {} peers, failure rate {} ({})", plan.peers, plan.failure_rate,
@@ -80,7 +80,7 @@ void print_json(const Output& output, const AveragingPlan& plan, const Averaging
 
 void print_rounds(const Output& output, const AveragingPlan& plan,
                   const AveragingSummary& summary) {
-  output.say("  round  error, mean  median");
+  output.say("  round     mean MSE  median MSE");
   for (std::size_t round = 0; round < summary.mse_mean.size(); ++round) {
     output.say(fmt::format("  {:5}  {:11.3e}  {:.3e}", round, summary.mse_mean[round],
                            summary.mse_median[round]));
@@ -93,16 +93,17 @@ void print(const Output& output, const AveragingPlan& plan, const AveragingSumma
   output.say(title(plan) + "\n");
   print_rounds(output, plan, summary);
   output.say(
-      fmt::format("\n{:.2f} \u00b1 {:.2f} rounds to an error of {} (mean of {} restarts, "
-                  "standard deviation {:.2f})",
+      fmt::format("\n"
+                  "{:.2f} \u00b1 {:.2f} rounds to an error of {} (mean of {} trials, standard "
+                  "deviation {:.2f})",
                   summary.rounds_to_target_mean, summary.rounds_to_target_standard_error,
                   plan.target, plan.restarts, summary.rounds_to_target_sd));
   if (summary.restarts_above_target > 0) {
-    output.say(fmt::format("{} restarts are above it after round {}", summary.restarts_above_target,
-                           plan.rounds_max));
+    output.say(fmt::format("{} trials had not reached the target after round {}",
+                           summary.restarts_above_target, plan.rounds_max));
   }
   if (plan.algorithm == Algorithm::all_reduce) {
-    output.say(fmt::format("{:.2f} rounds are expected until all peers are there at once",
+    output.say(fmt::format("In theory, {:.2f} rounds are expected until a round has no failed peer",
                            all_reduce_rounds(plan.peers, plan.failure_rate, plan.rounds_max)));
   }
 }
@@ -133,15 +134,16 @@ void declare_experiment(CLI::App& command, AveragingOptions& options, CLI::Optio
     return command.add_option(name, value, about)->capture_default_str()->excludes(&table);
   };
   // A minus would otherwise wrap around.
-  add("--peers", plan.peers, "N")->check(whole_number());
-  add("--grid", options.grid, "Of Moshpit, as 32x32 or 10x10x10");
-  add("--group-size", plan.group_size, "Of random groups")->check(whole_number());
-  add("--failure-rate", plan.failure_rate, "Chance of each peer to be absent from each round");
+  add("--peers", plan.peers, "Number of peers")->check(whole_number());
+  add("--grid", options.grid, "Moshpit's grid, for example 32x32 or 10x10x10");
+  add("--group-size", plan.group_size, "Group size for random-groups")->check(whole_number());
+  add("--failure-rate", plan.failure_rate, "Probability that a peer misses a round");
   add("--failure-model", options.failure_model,
-      "What an absent peer does to its group: exclude (it goes on without it) or group-fail (its "
-      "round is void)");
-  add("--target", plan.target, "Mean squared error around the initial mean");
-  add("--rounds-max", plan.rounds_max, "Rounds of every restart; counts where the target is missed")
+      "Effect of a missing peer: exclude (its group averages without it) or group-fail (its group "
+      "loses the round)");
+  add("--target", plan.target, "Target mean squared error (MSE) from the initial mean");
+  add("--rounds-max", plan.rounds_max,
+      "Rounds per trial; a trial that misses the target counts as this many")
       ->check(whole_number());
 }
 
@@ -154,31 +156,33 @@ void declare_algorithm(CLI::App& command, AveragingOptions& options, CLI::Option
         ->excludes(&plot);
   };
   add("--algorithm", options.algorithm,
-      "all-reduce, gossip, exponential, push-sum, random-groups or moshpit");
+      "Averaging algorithm: all-reduce, gossip, exponential, push-sum, random-groups or moshpit");
   add("--placement", options.placement,
-      "Of Moshpit: fixed (a place for ever) or keys (they move as in the product)");
+      "How Moshpit forms groups: fixed (each peer keeps its grid position) or keys (positions "
+      "change as in a real run)");
 }
 
 }  // namespace
 
 void declare_simulate_averaging(CLI::App& simulate, int& exit_code) {
   auto options = std::make_shared<AveragingOptions>();
-  CLI::App* command = simulate.add_subcommand(
-      "averaging", "How fast peers that hold one number each come to the mean");
-  CLI::Option* table =
-      command->add_flag("--table", options->table, "Print the paper's table beside ours");
+  CLI::App* command = simulate.add_subcommand("averaging",
+                                              "Measure how many rounds each averaging algorithm "
+                                              "needs to converge, with one scalar per peer");
+  CLI::Option* table = command->add_flag("--table", options->table,
+                                         "Reproduce the paper's table and print both side by side");
   CLI::Option* plot = command->add_option("--plot", options->plot,
-                                          "Draw the error of all algorithms into this SVG file");
+                                          "Plot the error of all algorithms to this SVG file");
   plot->excludes(table);
   declare_algorithm(*command, *options, *table, *plot);
   declare_experiment(*command, *options, *table);
-  command->add_option("--restarts", options->plan.restarts, "Times that all is done anew")
+  command->add_option("--restarts", options->plan.restarts, "Number of independent trials")
       ->check(whole_number())
       ->capture_default_str();
-  command->add_option("--seed", options->plan.seed, "The same seed gives the same figures")
+  command->add_option("--seed", options->plan.seed, "Random seed")
       ->check(whole_number())
       ->capture_default_str();
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
       "Examples:\n"
       "  moshpit simulate averaging --peers 512 --failure-rate 0.005\n"

@@ -58,7 +58,7 @@ std::optional<Chart> measure(AveragingPlan plan, const Output& output, const Int
   chart.title = fmt::format("{} peers, grid {}, random groups of {}, failure rate {} ({})",
                             plan.peers, plan.grid.text(), plan.group_size, plan.failure_rate,
                             word_of(plan.failure_model));
-  chart.y_title = fmt::format("mean squared error (mean of {} restarts)", plan.restarts);
+  chart.y_title = fmt::format("mean squared error (mean of {} trials)", plan.restarts);
   chart.lowest_exponent = lowest_exponent(plan.target);
   for (const Plotted& line : plotted) {
     plan.algorithm = line.algorithm;
@@ -83,7 +83,7 @@ int plot_averaging(const AveragingPlan& plan, const std::string& file, const Out
   if (const auto drawn = write_picture(file, svg(*chart)); !drawn)
     return output.fail(drawn.error());
   output.event({{"event", "plot"}, {"file", file}});
-  output.say(fmt::format("The picture is in {}.", file));
+  output.say(fmt::format("Wrote the plot to {}.", file));
   return 0;
 }
 

@@ -70,12 +70,14 @@ int show_averaging_table(const AveragingPlan& plan, const Output& output,
   output.event(
       {{"event", "table"}, {"restarts", plan.restarts}, {"seed", plan.seed}, {"cells", cells}});
   output.say(
-      "Rounds until the mean squared error is at most 1e-9 (1e-4): N peers, each absent from a\n"
-      "round with probability p. Moshpit on 32x32, random groups of 32, at most 50 rounds.\n");
+      "Rounds until the mean squared error is at most 1e-9 (1e-4). Each of N peers misses a round\n"
+      "with probability p. Moshpit uses a 32x32 grid, random groups have 32 peers, and a trial\n"
+      "stops after 50 rounds.\n");
   output.say(table_text(rows));
   output.say(fmt::format(
-      "Ours: the mean of {} restarts, the error around the initial mean. The paper's column for\n"
-      "exponential, SGP, is the variance around a mean that drifts.",
+      "Our figures are means of {} trials and measure the error from the initial mean. The "
+      "paper's\n"
+      "column for exponential (SGP) measures the variance around the current mean, which drifts.",
       plan.restarts));
   return 0;
 }

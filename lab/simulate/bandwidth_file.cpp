@@ -56,8 +56,8 @@ Result<std::vector<double>> parse_bandwidths(std::string_view text, const std::s
     const auto bandwidth = lesser_of(words);
     if (!bandwidth) {
       return Error(ErrorCode::bad_data,
-                   fmt::format("line {} of '{}' is no bandwidth: write up and down in Mbit/s, as "
-                               "in '20 100', or one number above 0 for both",
+                   fmt::format("Invalid bandwidth on line {} of '{}'. Write upload and download in "
+                               "Mbit/s, such as '20 100', or one positive number for both.",
                                number, file));
     }
     bandwidths.push_back(*bandwidth);
@@ -65,7 +65,7 @@ Result<std::vector<double>> parse_bandwidths(std::string_view text, const std::s
   if (bandwidths.empty()) {
     return Error(
         ErrorCode::bad_data,
-        fmt::format("'{}' names no bandwidth: write a line for each peer, as in '20 100'", file));
+        fmt::format("'{}' lists no bandwidths. Write one line per peer, such as '20 100'.", file));
   }
   return bandwidths;
 }
@@ -73,9 +73,9 @@ Result<std::vector<double>> parse_bandwidths(std::string_view text, const std::s
 Result<std::vector<double>> read_bandwidths(const std::string& file) {
   const auto text = whole_file(file);
   if (!text) {
-    return Error(ErrorCode::io, fmt::format("the bandwidths in '{}' cannot be read: name a file "
-                                            "that exists and that you may read",
-                                            file));
+    return Error(
+        ErrorCode::io,
+        fmt::format("Cannot read the bandwidth file '{}'. Check its path and permissions.", file));
   }
   return parse_bandwidths(*text, file);
 }

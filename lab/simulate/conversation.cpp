@@ -16,19 +16,20 @@ bool among(const std::vector<std::string>& words, std::string_view word) {
 std::string objection_to_peer(const std::string& text) {
   const bool good = text.size() > 1 && text[0] == 'p' &&
                     text.find_first_not_of("0123456789", 1) == std::string::npos;
-  return good ? "" : fmt::format("'{}' is no peer: write p and its number, as in p3", text);
+  return good ? "" : fmt::format("'{}' is not a peer name: use p and a number, such as p3", text);
 }
 
 }  // namespace
 
 void declare_filter(CLI::App& command, ConversationFilter& filter) {
   command
-      .add_option("--peer", filter.peers, "Only what this peer sends or is sent, as p3; several")
+      .add_option("--peer", filter.peers,
+                  "Show only messages to or from this peer, such as p3 (repeatable)")
       ->check(CLI::Validator(objection_to_peer, ""));
-  command.add_option("--kind", filter.kinds, "Only frames of this kind; several")
+  command.add_option("--kind", filter.kinds, "Show only messages of this type (repeatable)")
       ->check(CLI::IsMember(sim::all_kinds()));
-  command.add_option("--from", filter.from, "Only from this second of virtual time on");
-  command.add_option("--to", filter.to, "Only until this second of virtual time");
+  command.add_option("--from", filter.from, "Show only messages from this simulated second on");
+  command.add_option("--to", filter.to, "Show only messages up to this simulated second");
 }
 
 sim::Onlookers ConversationView::onlookers() {
@@ -69,7 +70,7 @@ void ConversationView::show(const std::vector<sim::Finding>& findings) const {
     output_.event({{"event", "finding"}, {"judge", finding.judge}, {"sentence", sentence}});
     output_.say(fmt::format("{}: {}", finding.judge, sentence));
   }
-  if (findings.empty()) output_.say("The judges have nothing against it.");
+  if (findings.empty()) output_.say("The checkers found no violations.");
 }
 
 }  // namespace moshpit

@@ -43,7 +43,8 @@ class SimulateFailpoints {
     if (tallies_.empty()) {
       return output_.fail(
           Error(ErrorCode::invalid_argument,
-                "There is no case '" + options_.only + "': write one as owner/all in/kill."));
+                "Unknown case '" + options_.only +
+                    "'. Use the form ROLE/STEP/FAULT, such as 'owner/all in/kill'."));
     }
     run_seeds();
     if (options_.only.empty()) show_table();
@@ -177,10 +178,10 @@ class SimulateFailpoints {
                    {"findings", findings_},
                    {"steps_to_agree", steps},
                    {"cases", cells}});
-    output_.say(fmt::format(
-        "{} strikes in {} cases, {} of them in a round; {} cases were never struck; agreed after "
-        "{} steps at most; {} findings",
-        struck, tallies_.size(), hit, missed(), steps, findings_));
+    output_.say(
+        fmt::format("{} faults injected in {} cases, {} of them during a round; {} cases never "
+                    "reached; peers agreed again within {} steps; {} findings",
+                    struck, tallies_.size(), hit, missed(), steps, findings_));
   }
 
   // A case that no seed has struck is not covered. Of one alone the seeds decide.
@@ -208,25 +209,28 @@ int simulate_failpoints(const SimulateFailpointsOptions& options) {
 void declare_simulate_failpoints(CLI::App& simulate, int& exit_code) {
   auto options = std::make_shared<SimulateFailpointsOptions>();
   CLI::App* command = simulate.add_subcommand(
-      "failpoints", "Kills and freezes a peer at every step of the protocol, under the judges");
-  command->add_option("--seed", options->seed, "The first seed")->capture_default_str();
+      "failpoints",
+      "Kill or freeze a simulated peer at every protocol step, and check the guarantees");
+  command->add_option("--seed", options->seed, "First random seed")->capture_default_str();
   command
-      ->add_option("--seeds", options->seeds,
-                   "Seeds, each with every case; a few more for those that none of them comes to")
+      ->add_option(
+          "--seeds", options->seeds,
+          "Number of seeds; each runs every case, and up to 20 more run for cases not yet reached")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
-  command->add_option("--only", options->only, "One case, as \"owner/all in/kill\"");
-  command->add_flag("--show", options->show, "Show what is said, as simulate replay does");
+  command->add_option("--only", options->only,
+                      "Run one case, written ROLE/STEP/FAULT, such as \"owner/all in/kill\"");
+  command->add_flag("--show", options->show, "Print every message, as 'simulate replay' does");
   declare_filter(*command, options->filter);
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "Exit code 1 if a judge found something, or if some case was never struck. The table says "
-      "how often a peer was killed and frozen at each step, in each part; ! marks findings, a dot "
-      "what hardly ever occurs.\n"
+      "The table counts the kills and freezes at each protocol step (row) for each role (column).\n"
+      "'!' marks findings (violated guarantees), and '.' marks cases that are too rare to test.\n"
+      "Exits with code 1 if there is a finding or a case was never reached.\n"
       "Examples:\n"
       "  moshpit simulate failpoints --seeds 50\n"
-      "  moshpit simulate failpoints --seed 7 --seeds 1 --only \"owner/all in/kill\" --show "
-      "--kind result");
+      "  moshpit simulate failpoints --seed 7 --seeds 1 --only \"owner/all in/kill\" --show --kind "
+      "result");
   command->callback([options, &exit_code] { exit_code = simulate_failpoints(*options); });
 }
 

@@ -57,14 +57,14 @@ void print(const Output& output, const MixingPlan& plan, const Measurement& meas
                 {"factor_measured", measured.mean},
                 {"factor_standard_error", measured.standard_error},
                 {"factor_exact", exact}});
-  output.say(fmt::format("{} peers, a random partition into {} groups in each of {} trials\n",
+  output.say(fmt::format("{} peers, randomly split into {} groups in each of {} trials\n",
                          plan.peers, plan.groups, plan.trials));
-  output.say("mean squared error after a round, as a share of the one before:");
+  output.say("mean squared error after one round, relative to before:");
   output.say(
       fmt::format("  measured  {:.6g} \u00b1 {:.2g}", measured.mean, measured.standard_error));
   output.say(fmt::format("  exact     {:.6g} = (r-1)/(N-1)", exact));
   if (exact > 0) {
-    output.say(fmt::format("  measured is {:+.2f} % off", 100 * (measured.mean / exact - 1)));
+    output.say(fmt::format("  difference {:+.2f} %", 100 * (measured.mean / exact - 1)));
   }
 }
 
@@ -84,22 +84,27 @@ void declare_simulate_mixing(CLI::App& simulate, int& exit_code) {
   auto options = std::make_shared<MixingOptions>();
   MixingPlan& plan = options->plan;
   CLI::App* command = simulate.add_subcommand(
-      "mixing", "Measure how much a round in random groups contracts the error");
-  command->add_option("--peers", plan.peers, "N")->check(whole_number())->capture_default_str();
-  command->add_option("--groups", plan.groups, "r; their sizes differ by at most one")
+      "mixing",
+      "Measure how much one round in random groups reduces the error, and compare with theory");
+  command->add_option("--peers", plan.peers, "Number of peers (N)")
       ->check(whole_number())
       ->capture_default_str();
-  command->add_option("--trials", plan.trials, "Random partitions")
+  command
+      ->add_option("--groups", plan.groups,
+                   "Number of groups (r); their sizes differ by at most one")
       ->check(whole_number())
       ->capture_default_str();
-  command->add_option("--seed", plan.seed, "The same seed gives the same figures")
+  command->add_option("--trials", plan.trials, "Number of random splits")
       ->check(whole_number())
       ->capture_default_str();
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_option("--seed", plan.seed, "Random seed")
+      ->check(whole_number())
+      ->capture_default_str();
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
       "Examples:\n"
       "  moshpit simulate mixing --peers 1024 --groups 32\n"
-      "  moshpit simulate mixing --peers 1000 --groups 500 --json   pairs");
+      "  moshpit simulate mixing --peers 1000 --groups 500 --json");
   command->callback([options, &exit_code] { exit_code = simulate_mixing(*options); });
 }
 

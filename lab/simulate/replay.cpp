@@ -47,9 +47,8 @@ int simulate_replay(const SimulateReplayOptions& options) {
                 {"findings", outcome.findings.size()},
                 {"virtual_seconds", lasted},
                 {"trace", trace}});
-  output.say(
-      fmt::format("seed {}: {} frames shown of {:.1f} s of virtual time, {} findings, trace {}",
-                  options.seed, view.shown(), lasted, outcome.findings.size(), trace));
+  output.say(fmt::format("seed {}: {} messages shown, {:.1f} s simulated, {} findings, trace {}",
+                         options.seed, view.shown(), lasted, outcome.findings.size(), trace));
   return outcome.findings.empty() ? 0 : 1;
 }
 
@@ -58,17 +57,18 @@ int simulate_replay(const SimulateReplayOptions& options) {
 void declare_simulate_replay(CLI::App& simulate, int& exit_code) {
   auto options = std::make_shared<SimulateReplayOptions>();
   CLI::App* command =
-      simulate.add_subcommand("replay", "The conversation of one seed, message by message");
-  command->add_option("seed,--seed", options->seed, "The seed")->required();
+      simulate.add_subcommand("replay", "Replay one seed of a simulation and print every message");
+  command->add_option("seed,--seed", options->seed, "Random seed to replay")->required();
   declare_shape(*command, options->shape);
   declare_filter(*command, options->filter);
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "Times are those of delivery. Peers are p0, p1, ... in the order in which they come; what "
-      "the judges found comes last, and the exit code is 1 if they found something.\n"
+      "Each message is shown with its delivery time. Peers are named p0, p1, ... in joining "
+      "order.\n"
+      "Findings (violated guarantees) are listed last. Exits with code 1 if there are any.\n"
       "Examples:\n"
-      "  moshpit simulate replay 7 --scenario test/scenarios/crash.toml --kind contribution "
-      "--kind result\n"
+      "  moshpit simulate replay 7 --scenario test/scenarios/crash.toml --kind contribution --kind "
+      "result\n"
       "  moshpit simulate replay 1 --peers 4 --grid 2x2 --peer p0 --from 1 --to 2");
   command->callback([options, &exit_code] { exit_code = simulate_replay(*options); });
 }

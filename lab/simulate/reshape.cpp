@@ -163,9 +163,9 @@ class Reshape {
                    {"best_grid", row.best.grid.text()},
                    {"best_rounds", row.best.rounds},
                    {"behind", behind}});
-    output_.say(fmt::format("{:5} peers  {:>10}  {:5.2f} rounds;  best {:>10}  {:5.2f};  {:+.2f}",
-                            row.peers, grids, row.rounds, row.best.grid.text(), row.best.rounds,
-                            behind));
+    output_.say(fmt::format(
+        "{:5} peers  grid {:>10}  {:5.2f} rounds;  best grid {:>10}  {:5.2f} rounds;  {:+.2f}",
+        row.peers, grids, row.rounds, row.best.grid.text(), row.best.rounds, behind));
   }
 
   int conclude() const {
@@ -178,9 +178,9 @@ class Reshape {
                    {"worst_behind", behind(*worst)},
                    {"worst_at", worst->peers},
                    {"holds", holds}});
-    output_.say(fmt::format("at most {:+.2f} rounds beside the best, at {} peers: {}",
+    output_.say(fmt::format("largest gap to the best grid: {:+.2f} rounds, at {} peers ({})",
                             behind(*worst), worst->peers,
-                            holds ? "the grid fits" : "the grid does not fit"));
+                            holds ? "within --allowance" : "FAILED: exceeds --allowance"));
     return holds ? 0 : 1;
   }
 
@@ -195,8 +195,9 @@ class Reshape {
 int simulate_reshape(const ReshapeOptions& options) {
   const Output output(options.json);
   if (options.from > options.to) {
-    return output.fail(Error(ErrorCode::invalid_argument,
-                             "The swarm grows from --from to --to and back: --to is the larger."));
+    return output.fail(Error(
+        ErrorCode::invalid_argument,
+        "--from must not exceed --to: the run grows from --from to --to peers and shrinks back."));
   }
   sim::prefer_large_pages();
   return Reshape(options, output).run();
@@ -204,20 +205,25 @@ int simulate_reshape(const ReshapeOptions& options) {
 
 void declare_sizes(CLI::App& command, ReshapeOptions& options) {
   const auto count = CLI::Range(2, 10'000);
-  command.add_option("--from", options.from, "Peers at first and at last")
+  command.add_option("--from", options.from, "Number of peers at the start and the end")
       ->capture_default_str()
       ->check(count);
-  command.add_option("--to", options.to, "Peers in between")->capture_default_str()->check(count);
-  command.add_option("--by", options.by, "Peers that come, and go, at a time")
+  command.add_option("--to", options.to, "Peak number of peers")
+      ->capture_default_str()
+      ->check(count);
+  command.add_option("--by", options.by, "Number of peers that join or leave at a time")
       ->capture_default_str()
       ->check(CLI::Range(1, 10'000));
-  command.add_option("--group", options.plan.largest_group, "Largest group")
+  command.add_option("--group", options.plan.largest_group, "Maximum group size")
       ->capture_default_str()
       ->check(CLI::Range(2u, following_group_limit));
-  command.add_option("--adapt", options.plan.steps_to_adapt, "Averaging steps after each change")
+  command
+      .add_option("--adapt", options.plan.steps_to_adapt,
+                  "Averaging steps after each size change, before measuring")
       ->capture_default_str()
       ->check(CLI::Range(0, 1000));
-  command.add_flag("--kill", options.plan.killed, "Who goes is killed and takes no leave");
+  command.add_flag("--kill", options.plan.killed,
+                   "Kill departing peers instead of letting them leave gracefully");
 }
 
 }  // namespace
@@ -225,26 +231,32 @@ void declare_sizes(CLI::App& command, ReshapeOptions& options) {
 void declare_simulate_reshape(CLI::App& simulate, int& exit_code) {
   auto options = std::make_shared<ReshapeOptions>();
   CLI::App* command = simulate.add_subcommand(
-      "reshape", "A swarm that grows and shrinks: does its grid follow, and is it the best one?");
+      "reshape",
+      "Grow and shrink a simulated run, and compare its automatic grid with the best fixed one");
   declare_sizes(*command, *options);
-  command->add_option("--seed", options->seed, "The first seed")->capture_default_str();
-  command->add_option("--seeds", options->seeds, "Seeds, as many at a time as there are cores")
+  command->add_option("--seed", options->seed, "First random seed")->capture_default_str();
+  command
+      ->add_option("--seeds", options->seeds,
+                   "Number of seeds; they run in parallel on all CPU cores")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
   command
-      ->add_option("--restarts", options->restarts, "Of each experiment that it is compared with")
+      ->add_option("--restarts", options->restarts,
+                   "Number of trials for each fixed grid in the comparison")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
-  command->add_option("--allowance", options->allowance, "Rounds that it may need beside the best")
+  command
+      ->add_option("--allowance", options->allowance,
+                   "Extra rounds allowed over the best fixed grid")
       ->capture_default_str();
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "After each change of size the swarm averages some steps, then all begin anew with N(0,1), "
-      "and the rounds are\ncounted until the squared error is 1e-6. Exit code 1 if it needs more "
-      "than is allowed beside the best grid.\n"
+      "After each size change the peers run --adapt steps. They then draw new values from N(0,1),\n"
+      "and the rounds are counted until the mean squared error is 1e-6. Exits with code 1 if that\n"
+      "takes over --allowance rounds more than on the best fixed grid.\n"
       "Examples:\n"
       "  moshpit simulate reshape\n"
-      "  moshpit simulate reshape --to 256 --seeds 10   some minutes a seed");
+      "  moshpit simulate reshape --to 256 --seeds 10   # several minutes per seed");
   command->callback([options, &exit_code] { exit_code = simulate_reshape(*options); });
 }
 

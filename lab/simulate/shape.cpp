@@ -44,7 +44,8 @@ Result<void> read_latency(const std::string& text, sim::NetworkModel& network) {
   constexpr double day = 86'400'000;
   const bool makes_sense = low >= 0 && high >= low && high <= day;
   if ((!one && read != 2) || !makes_sense) {
-    return wrong_words("'" + text + "' is no latency: write milliseconds, as 30 or 1-5.");
+    return wrong_words("'" + text +
+                       "' is not a valid latency. Give milliseconds, such as 30 or 1-5.");
   }
   network.latency_min = from_seconds(low / 1000);
   network.latency_max = from_seconds(high / 1000);
@@ -97,27 +98,36 @@ std::string replay_command(const SwarmShape& shape, std::uint64_t seed) {
 }
 
 void declare_shape(CLI::App& command, SwarmShape& shape) {
-  command.add_option("--peers", shape.peers, "Peers [1024]")->check(CLI::Range(1, 65536));
+  command.add_option("--peers", shape.peers, "Number of peers (default: 1024)")
+      ->check(CLI::Range(1, 65536));
   command.add_option(
       "--grid", shape.grid,
-      "Grid of the run, as 32x32 [the one that fits --peers, in groups of at most 32]");
-  command.add_option("--vector", shape.vector, "Elements of the vector [4096]")
+      "Grid, for example 32x32 (default: one that fits --peers, with groups of at most 32)");
+  command
+      .add_option("--vector", shape.vector,
+                  "Number of elements in the averaged vector (default: 4096)")
       ->check(CLI::Range(1, 100'000'000));
-  command.add_option("--steps", shape.steps, "Averaging steps, of d rounds each [1]")
+  command
+      .add_option("--steps", shape.steps,
+                  "Averaging steps; each has one round per grid dimension (default: 1)")
       ->check(CLI::Range(1, 1'000'000));
-  command.add_option("--scenario", shape.scenario,
-                     "File with faults and a network; the options above overrule it");
-  command.add_option("--latency", shape.latency, "Milliseconds, as 30 or 1-5 [1-5]");
+  command.add_option(
+      "--scenario", shape.scenario,
+      "TOML file that describes the network and the faults; the other options override it");
+  command.add_option(
+      "--latency", shape.latency,
+      "One-way latency in milliseconds: a value such as 30, or a range (default: 1-5)");
   command
       .add_option("--bandwidth", shape.bandwidth,
-                  "Bytes a second of each peer, each direction [125e6]")
+                  "Upload and download bandwidth of each peer in bytes per second (default: 125e6)")
       ->check(number_from(1.0, 1e12));
   command.add_option("--outbound-only", shape.outbound_only,
-                     "So many of the peers accept no connections [0]");
+                     "Number of peers behind NAT or a firewall (default: 0)");
   command.add_flag("--fixed-places", shape.fixed_places,
-                   "Peer i has place i, instead of claiming one");
-  command.add_flag("--real-signatures", shape.real_signatures,
-                   "Records are signed with Ed25519, as in a real run, and not with a hash");
+                   "Give peer i grid position i, instead of letting it claim one");
+  command.add_flag(
+      "--real-signatures", shape.real_signatures,
+      "Sign directory records with Ed25519, as in a real run, instead of a faster hash");
 }
 
 }  // namespace moshpit

@@ -63,9 +63,9 @@ class SimulateSwarm {
 
   // Returns the program's exit code.
   int run() {
-    output_.say(fmt::format("{} peers on the grid {}, a vector of {}, {} step{}", scenario_.peers,
-                            scenario_.grid.text(), scenario_.elements, scenario_.steps,
-                            scenario_.steps == 1 ? "" : "s"));
+    output_.say(fmt::format("{} peers on grid {}, a vector of {} elements, {} step{}",
+                            scenario_.peers, scenario_.grid.text(), scenario_.elements,
+                            scenario_.steps, scenario_.steps == 1 ? "" : "s"));
     for (std::uint64_t i = 0; i < options_.seeds; ++i) run_seed(options_.seed + i);
     report();
     return total_.findings.empty() ? 0 : 1;
@@ -112,13 +112,12 @@ class SimulateSwarm {
     line.update(
         {{"event", "seed"}, {"seed", seed}, {"trace", fmt::format("{:016x}", outcome.trace)}});
     output_.event(line);
-    output_.say(
-        fmt::format("seed {}: {:.1f} s of virtual time in {:.1f} s, {:.0f} events/s, {:.1f} % of "
-                    "the rounds in a group, {} lost somebody, squared error {:.3g}, {:.0f} bytes a "
-                    "peer, {} findings, trace {:016x}",
-                    seed, own.virtual_seconds, own.wall_seconds, own.events / own.wall_seconds,
-                    100 * own.grouped, own.losses, own.error_per_round.back(), own.bytes_per_peer,
-                    own.findings.size(), outcome.trace));
+    output_.say(fmt::format(
+        "seed {}: {:.1f} s simulated in {:.1f} s, {:.0f} events/s, {:.1f} % of rounds found a "
+        "group, {} lost a peer, MSE {:.3g}, {:.0f} bytes per peer, {} findings, trace {:016x}",
+        seed, own.virtual_seconds, own.wall_seconds, own.events / own.wall_seconds,
+        100 * own.grouped, own.losses, own.error_per_round.back(), own.bytes_per_peer,
+        own.findings.size(), outcome.trace));
     for (const auto& finding : own.findings) {
       output_.say(fmt::format("  {}: {}", finding.at("judge").get<std::string>(),
                               finding.at("sentence").get<std::string>()));
@@ -145,12 +144,12 @@ class SimulateSwarm {
 
   void say_round(std::size_t round, const sim::RoundRow& row) const {
     if (round == 0) {
-      output_.say(fmt::format("before   squared error {:.6g}", row.mean_squared_error));
+      output_.say(fmt::format("initial  MSE {:.6g}", row.mean_squared_error));
       return;
     }
     output_.say(fmt::format(
-        "round {:2} squared error {:.6g}, at most {:.3g}; {} of {} peers in full groups, {} alone, "
-        "{} lost somebody; matching {:.3f} s, reducing {:.3f} s at most",
+        "round {:2} MSE {:.6g}, max error {:.3g}; {} of {} peers in full groups, {} without a "
+        "group, {} lost a peer; longest matchmaking {:.3f} s, longest all-reduce {:.3f} s",
         round, row.mean_squared_error, row.max_error, row.in_full, row.peers, row.alone,
         row.lost_one, seconds(row.longest_matching), seconds(row.longest_reducing)));
   }
@@ -184,13 +183,13 @@ class SimulateSwarm {
                  {"seeds", options_.seeds}});
     output_.event(line);
     if (scenario_.outbound_only > 0) {
-      output_.say(fmt::format("who was alone most often was in a group in {:.1f} % of its rounds",
+      output_.say(fmt::format("every peer found a group in at least {:.1f} % of its rounds",
                               100 * total_.least_grouped));
     }
     if (options_.seeds == 1) return;
     output_.say(
-        fmt::format("{} seeds: {} findings, {:.1f} % of the rounds in a group, {} lost somebody, "
-                    "{:.0f} bytes a peer, {:.1f} s of virtual time in {:.1f} s, {:.0f} events/s",
+        fmt::format("{} seeds: {} findings, {:.1f} % of rounds found a group, {} lost a peer, "
+                    "{:.0f} bytes per peer, {:.1f} s simulated in {:.1f} s, {:.0f} events/s",
                     options_.seeds, total_.findings.size(), 100 * total_.grouped, total_.losses,
                     total_.bytes_per_peer, total_.virtual_seconds, total_.wall_seconds,
                     total_.events / total_.wall_seconds));
@@ -213,30 +212,29 @@ int simulate_swarm(const SimulateSwarmOptions& options) {
 
 void declare_options(CLI::App& command, SimulateSwarmOptions& options) {
   declare_shape(command, options.shape);
-  command.add_option("--seed", options.seed, "The first seed")->capture_default_str();
-  command.add_option("--seeds", options.seeds, "Seeds, one after the other")
+  command.add_option("--seed", options.seed, "First random seed")->capture_default_str();
+  command.add_option("--seeds", options.seeds, "Number of consecutive seeds to run")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
   command
       .add_option(
           "--threads", options.threads,
-          "Threads, on which swarms without faults run: they change nothing but the time it "
-          "takes; 0: as many as help")
+          "Threads for simulations without faults; results do not depend on it (0: automatic)")
       ->capture_default_str()
       ->check(CLI::Range(0, 64));
-  command.add_flag("--json", options.json, "One JSON object a line");
+  command.add_flag("--json", options.json, "Print one JSON object per line");
 }
 
 }  // namespace
 
 void declare_simulate_swarm(CLI::App& simulate, int& exit_code) {
   auto options = std::make_shared<SimulateSwarmOptions>();
-  CLI::App* command = simulate.add_subcommand(
-      "swarm", "The whole protocol, from joining on, under the eyes of judges");
+  CLI::App* command =
+      simulate.add_subcommand("swarm", "Simulate the full protocol and check its guarantees");
   declare_options(*command, *options);
   command->footer(
-      "Exit code 1 if a judge found something. Errors are squared distances to the mean of what "
-      "all began with.\n"
+      "MSE is the mean squared error from the mean of the initial values.\n"
+      "A finding is a guarantee that a checker saw violated. Exits with code 1 if there is one.\n"
       "Examples:\n"
       "  moshpit simulate swarm --peers 1024 --grid 32x32\n"
       "  moshpit simulate swarm --peers 64 --grid 4x4x4 --seeds 20 --json\n"

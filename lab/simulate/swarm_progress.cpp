@@ -35,7 +35,7 @@ void SimulateSwarmProgress::draw(const sim::ScenarioProgress& at) {
   const std::string what = at.joined < peers_
                                ? fmt::format("{} of {} peers have joined", at.joined, peers_)
                                : fmt::format("{} of {} rounds", rounds, rounds_);
-  const std::string line = fmt::format("{}[{}] {}, {:.1f} s of virtual time", title_, bar, what,
+  const std::string line = fmt::format("{}[{}] {}, {:.1f} s simulated", title_, bar, what,
                                        seconds(at.now.time_since_epoch()));
   std::fputs(("\r" + fitting(line, STDERR_FILENO) + "\033[K").c_str(), stderr);
   std::fflush(stderr);

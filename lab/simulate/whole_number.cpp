@@ -13,7 +13,7 @@ std::string objection_to(const std::string& text) {
   const char* const end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, number);
   if (error == std::errc() && stop == end) return {};
-  return fmt::format("'{}' is no whole number: write digits only, as in 512", text);
+  return fmt::format("'{}' is not a whole number: use digits only, such as 512", text);
 }
 
 }  // namespace

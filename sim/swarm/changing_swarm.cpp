@@ -195,15 +195,15 @@ Result<void> check(const ChangingSwarmPlan& plan) {
       std::ranges::all_of(plan.sizes, [](std::size_t size) { return size >= 2 && size <= 10'000; });
   if (!sizes_sound) {
     return Error(ErrorCode::invalid_argument,
-                 "A changing swarm has 2 to 10,000 peers at each size.");
+                 "The number of peers must stay between 2 and 10,000.");
   }
   if (plan.largest_group < 2 || plan.largest_group > following_group_limit) {
     return Error(ErrorCode::invalid_argument,
-                 fmt::format("The largest group of a grid that follows the peers is 2 to {}.",
+                 fmt::format("The maximum group size of an automatic grid must be 2 to {}.",
                              following_group_limit));
   }
   if (plan.network.latency_min <= Duration{0}) {
-    return Error(ErrorCode::invalid_argument, "A changing swarm needs a network with a latency.");
+    return Error(ErrorCode::invalid_argument, "The network's minimum latency must be above 0.");
   }
   return {};
 }

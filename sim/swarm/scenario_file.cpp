@@ -71,7 +71,7 @@ class Section {
   void text(std::string_view key, std::string& value) {
     if (!has(key)) return;
     const auto read = table_[key].value_exact<std::string>();
-    if (!read) return object(fmt::format("'{}' must be a text in quotes", key));
+    if (!read) return object(fmt::format("'{}' must be a quoted string", key));
     value = *read;
   }
 
@@ -84,7 +84,7 @@ class Section {
     const auto high = pair ? array->get(1)->value<double>() : std::nullopt;
     if (!low || !high || !(*low >= least && *low <= *high && *high <= most)) {
       return object(
-          fmt::format("'{}' is no range: write [least, most], from {} to {}", key, least, most));
+          fmt::format("'{}' must be a range [min, max] within {} to {}", key, least, most));
     }
     value = Range{*low, *high};
   }
@@ -96,7 +96,9 @@ class Section {
     const auto* array = table_[key].as_array();
     for (std::size_t i = 0; array && i < array->size(); ++i) {
       const auto codec = codec_named(array->get(i)->value_or(std::string_view()));
-      if (!codec) return object(fmt::format("'{}' holds what is no codec", key));
+      if (!codec)
+        return object(
+            fmt::format("'{}' contains an unknown codec: use fp32, fp16, bf16 or int8", key));
       value.push_back(*codec);
     }
     if (value.empty()) object(fmt::format("'{}' must be a list of codecs", key));
@@ -116,7 +118,7 @@ class Section {
   // Whatever nobody has asked for does not exist.
   void end() {
     for (const auto& [key, value] : table_) {
-      if (!known_.contains(key.str())) object(fmt::format("there is no '{}'", key.str()));
+      if (!known_.contains(key.str())) object(fmt::format("unknown key '{}'", key.str()));
     }
   }
 
@@ -217,49 +219,52 @@ bool Scenario::only_kills() const {
 
 Result<void> Scenario::check() const {
   if (outbound_only >= peers) {
-    return impossible(fmt::format("{} of {} peers accept no connections: at least one must.",
-                                  outbound_only, peers));
+    return impossible(
+        fmt::format("{} of {} peers are outbound-only. At least one peer must accept connections.",
+                    outbound_only, peers));
   }
   if (unaware > outbound_only) {
     return impossible(
-        fmt::format("{} peers do not know that they accept no connections, and {} "
-                    "accept none.",
+        fmt::format("'unaware' ({}) must not exceed the number of outbound-only peers ({}).",
                     unaware, outbound_only));
   }
   if (faults.poison >= peers) {
-    return impossible(fmt::format("{} of {} peers are poisoners: at least one must be honest.",
-                                  faults.poison, peers));
+    return impossible(fmt::format(
+        "'poison' ({}) must be below the number of peers ({}): at least one must be honest.",
+        faults.poison, peers));
   }
   if (faults.victims() > 0 && faults.victims() + 2 > peers - faults.poison) {
     return impossible(
-        fmt::format("{} faults strike a peer each, and two honest ones are spared: {} "
-                    "peers are too few.",
+        fmt::format("The scenario's {} faults each need their own peer, and two honest peers must "
+                    "remain. {} peers are too few.",
                     faults.victims(), peers));
   }
   if (faults.crash_late > late) {
     return impossible(
-        fmt::format("{} late peers are killed, and {} come late.", faults.crash_late, late));
+        fmt::format("'crash_late' ({}) must not exceed the number of late peers ({}).",
+                    faults.crash_late, late));
   }
   if (faults.repeat > peers) {
-    return impossible(fmt::format("{} peers send every chunk several times, and there are {}.",
+    return impossible(fmt::format("'repeat' ({}) must not exceed the number of peers ({}).",
                                   faults.repeat, peers));
   }
   if (faults.forge > 0 && peers - outbound_only < grid.side()) {
     return impossible(
-        fmt::format("A forger speaks in the names of {} peers that accept "
-                    "connections, and there are {}.",
+        fmt::format("'forge' needs at least {} peers that accept connections, but there are {}.",
                     grid.side(), peers - outbound_only));
   }
   if (network.latency_min > network.latency_max) {
-    return impossible("The least latency is greater than the greatest.");
+    return impossible("The minimum latency must not exceed the maximum.");
   }
   if (largest_group > 0 && largest_group < grid.side()) {
-    return impossible(fmt::format("Groups of at most {} are smaller than a side of the grid {}.",
-                                  largest_group, grid.text()));
+    return impossible(
+        fmt::format("The maximum group size ({}) must be at least the side of grid {}.",
+                    largest_group, grid.text()));
   }
   if (!claim_places && peers > grid.places()) {
-    return impossible(
-        fmt::format("{} peers have no places of their own on the grid {}.", peers, grid.text()));
+    return impossible(fmt::format(
+        "{} peers with fixed places do not fit on grid {}. Use a larger grid or fewer peers.",
+        peers, grid.text()));
   }
   return {};
 }
@@ -267,10 +272,10 @@ Result<void> Scenario::check() const {
 Result<Scenario> Scenario::read(const std::filesystem::path& file) {
   std::error_code unknown;  // a folder opens, and seems to be empty
   if (std::filesystem::is_directory(file, unknown) || !std::ifstream(file)) {
-    return Error(ErrorCode::io,
-                 fmt::format("The scenario {} cannot be read: name a TOML file, such as one of "
-                             "test/scenarios.",
-                             file.string()));
+    return Error(
+        ErrorCode::io,
+        fmt::format("Cannot read the scenario {}. Give a TOML file, such as one in test/scenarios.",
+                    file.string()));
   }
   const toml::parse_result parsed = toml::parse_file(file.string());
   if (!parsed) {

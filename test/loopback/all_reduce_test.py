@@ -95,11 +95,20 @@ class AllReduce(unittest.TestCase):
     def test_a_person_gets_sentences(self):
         result = run("--peers", "2", "--bytes", "64K", "--rounds", "1")
         self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertIn("x the floor", result.stdout)
+        self.assertIn("x raw TCP", result.stdout)
+
+    def test_speed_is_compared_with_a_reference_in_json_only(self):
+        words = ("--peers", "2", "--bytes", "4K", "--rounds", "1")
+        text = run(*words).stdout
+        self.assertIn("excluding matchmaking", text)
+        self.assertNotRegex(text, "kept|MISSED|wanted")
+        last = json.loads(run(*words, "--json").stdout.splitlines()[-1])
+        self.assertEqual(set(last), {"event", "what", "found", "bound", "wanted", "kept"})
 
     def test_whoever_was_not_built_is_named_with_what_to_install(self):
         with tempfile.TemporaryDirectory() as folder:
             alone = shutil.copy(MOSHPIT, folder)
+            shutil.copy(os.path.join(os.path.dirname(MOSHPIT), "moshpit-lab"), folder)
             for name, package in (("gloo", "libgloo-dev"), ("mpi", "openmpi-bin")):
                 result = subprocess.run([alone, "bench", "all-reduce", "--against", name],
                                         capture_output=True, text=True, timeout=PATIENCE)

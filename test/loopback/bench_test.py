@@ -5,9 +5,12 @@
 """
 
 import os
+import shutil
+import subprocess
+import tempfile
 import unittest
 
-from program_test import ProgramTest, events, run
+from program_test import MOSHPIT, PATIENCE, ProgramTest, events, run
 
 BYTES_PER_VALUE = {"fp32": 4, "fp16": 2, "bf16": 2, "int8": 1 + 4 / 512}
 OPERATIONS = {"encode", "decode", "weighted_sum", "all_finite"}
@@ -102,6 +105,38 @@ class Codec(ProgramTest):
         self.refused(run("bench", "codec", "--bytes", "much"), "--bytes")
         self.refused(run("bench", "codec", "--runs", "0"), "--runs")
         self.assertIn("xample", run("bench", "codec", "--help").stdout)
+
+
+class SeparateProgram(ProgramTest):
+    def run_without_the_lab(self, *words):
+        with tempfile.TemporaryDirectory() as folder:
+            alone = shutil.copy(MOSHPIT, folder)
+            return subprocess.run([alone, *words], capture_output=True, text=True,
+                                  timeout=PATIENCE, check=False)
+
+    def test_moshpit_alone_says_how_to_get_the_lab(self):
+        for words in (("bench", "codec"), ("simulate", "mixing"), ("experiment", "--help")):
+            result = self.run_without_the_lab(*words)
+            self.refused(result, "moshpit " + words[0], "moshpit-lab", "script/setup")
+            self.assertEqual((result.returncode, result.stdout), (1, ""))
+
+    def test_moshpit_alone_says_it_in_json_too(self):
+        result = self.run_without_the_lab("bench", "codec", "--json")
+        self.assertEqual(result.returncode, 1)
+        (error,) = events(result.stdout)
+        self.assertEqual(error["event"], "error")
+        self.assertRegex(error["message"], "moshpit-lab.*script/setup")
+
+    def test_only_the_lab_contains_the_simulator(self):
+        def symbols(program, prefix):
+            listed = subprocess.run(["nm", "-C", program], capture_output=True, text=True,
+                                    timeout=PATIENCE, check=True)
+            return [line for line in listed.stdout.splitlines() if prefix in line]
+
+        lab = os.path.join(os.path.dirname(MOSHPIT), "moshpit-lab")
+        self.assertTrue(symbols(MOSHPIT, "moshpit::Peer::"), "a stripped program proves nothing")
+        self.assertEqual(symbols(MOSHPIT, "moshpit::sim::"), [])
+        self.assertTrue(symbols(lab, "moshpit::sim::"))
 
 
 if __name__ == "__main__":

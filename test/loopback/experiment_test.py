@@ -44,9 +44,9 @@ class Experiments(ProgramTest):
             self.assertEqual(events(run(*words, "--json").stdout), [report])
             self.assertEqual(os.path.getsize(os.path.join(folder, "runs.jsonl")), kept + 1)
             said = self.drawn(folder, *words)
-            self.assertIn(f"{blocking / moshpit:.2f} times as soon as AR-SGD.", said)
+            self.assertIn(f"{blocking / moshpit:.2f} times as fast as AR-SGD.", said)
             above = report["methods"][-1]["final_accuracy"] - report["methods"][0]["final_accuracy"]
-            self.assertIn(f"{100 * above:+.2f} from that of this table", said)
+            self.assertIn(f"{100 * above:+.2f} from AR-SGD in this table", said)
 
     def test_federated_goes_on_with_the_runs_that_it_kept(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -83,7 +83,7 @@ class Experiments(ProgramTest):
             first = report()
             self.assertEqual(first["runs_kept"], 0)
             self.assertEqual(report(), dict(first, runs_kept=2))
-            self.assertEqual(self.drawn(folder, *words).count("kept from before"), 2)
+            self.assertEqual(self.drawn(folder, *words).count("using the cached result"), 2)
             # As if it had been killed while it wrote down what the one process came to.
             kept = os.path.join(folder, "runs.jsonl")
             with open(kept, "rb") as file:

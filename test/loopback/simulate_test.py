@@ -82,7 +82,7 @@ class Advise(ProgramTest):
         words = ("--peers", "60", "--failure-rate", "0.05", "--group-max", "8")
         self.assertEqual(self.advise(*words), self.advise(*words))
         text = run(*self.words, *words).stdout
-        for word in ("Take the grid 8x8", "Rounds:", "Seconds:", "Instead:", "All-reduce:"):
+        for word in ("Use grid 8x8", "Rounds:", "Seconds:", "Alternative:", "All-reduce:"):
             self.assertIn(word, text)
 
     def test_unequal_lines(self):

@@ -168,7 +168,7 @@ int main(int count, char** words) {
                      std::atof(words[i + 5])});
   }
   if (hosts.empty()) {
-    std::fputs("wide_area.py starts this with the hosts that it made.\n", stderr);
+    std::fputs("Do not run this directly: wide_area.py starts it.\n", stderr);
     return 2;
   }
   Router(std::atof(words[1]), std::move(hosts)).run();

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Real processes and the system's own TCP over long ways, on one machine: each peer has a network
-of its own, and a router between them delays, loses and limits what they send.
+"""Emulates a wide-area network on one machine, with real processes and the kernel's TCP. Each peer
+has its own network namespace, and a router adds latency, packet loss and bandwidth limits.
 
   sudo test/wide_area/wide_area.py [--peers 6] [--up 2.5] [--down 6] [--delay 20] [--loss 0]
        [--slow 1] [--hidden 256] [--steps 200] [--congestion-control cubic] [BUILD]
 
-Peers train the demo's network in one group. Printed is how long their rounds take, beside what the
-lines allow if they are equal. Hosts are 1, 2 and 3 times `delay` ms from the middle.
+The peers train the demo's model in one group. The script prints their round time and the optimum
+for equal bandwidths. Hosts are 1, 2 and 3 times `delay` ms from the router.
 """
 
 import argparse
@@ -107,7 +107,7 @@ class Member:
 def train(hosts, program, options):
     count = len(hosts)
     common = ("--batch", "32", "--shard")
-    run = ("run", "--grid", str(count), "--wait-for", str(count), "--steps", str(options.steps),
+    run = ("run", "--grid", str(count), "--min-peers", str(count), "--steps", str(options.steps),
            "--hidden", str(options.hidden))
     members = [Member(hosts[0], program, *run, *common, "0/%d" % count)]
     invite = members[0].invite()
@@ -127,39 +127,40 @@ def report(members, options):
     allowed = 2 * (count - 1) / count * vector / (options.up * 1e6)
     medians = [statistics.median(member.seconds) for member in members]
     outcomes = sum((member.outcomes for member in members), collections.Counter())
-    print("a vector of %.1f MB: a round takes %.2f s (median; peers between %.2f and %.2f); the "
-          "lines allow %.2f s" % (vector / 1e6, statistics.median(medians), min(medians),
-                                  max(medians), allowed))
+    print("%.1f MB vector: median round %.2f s (%.2f to %.2f s across peers); "
+          "bandwidth-limited optimum %.2f s"
+          % (vector / 1e6, statistics.median(medians), min(medians), max(medians), allowed))
     print(", ".join("%d rounds %s" % (many, outcome) for outcome, many in outcomes.items()))
 
 
 def problem_with(options, programs):
     """A sentence that says what to do, if anything is wrong."""
     if os.geteuid() != 0:
-        return "Networks of their own are for root only: run it with sudo."
+        return "Network namespaces need root. Run this script with sudo."
     if not 2 <= options.peers <= 120:
-        return "--peers takes 2 to 120."
+        return "--peers must be between 2 and 120."
     if min(options.up, options.down, options.slow, options.steps, options.hidden) <= 0:
-        return "Lines, steps and hidden units are more than 0."
+        return "--up, --down, --slow, --steps and --hidden must be above 0."
     for name in ("moshpit", "wide_area_router"):
         if not (programs / name).exists():
-            return "There is no %s: build with script/setup and script/test." % (programs / name)
+            return "%s is missing. Run script/setup and script/test." % (programs / name)
     return None
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("build", nargs="?", default="build/release")
-    parser.add_argument("--peers", type=int, default=6)
-    parser.add_argument("--up", type=float, default=2.5, help="MB/s of each host")
-    parser.add_argument("--down", type=float, default=6)
-    parser.add_argument("--delay", type=float, default=20, help="ms to the middle")
-    parser.add_argument("--loss", type=float, default=0, help="%% of the packets, at each host")
+    parser.add_argument("build", nargs="?", default="build/release", help="build folder")
+    parser.add_argument("--peers", type=int, default=6, help="number of peers")
+    parser.add_argument("--up", type=float, default=2.5, help="upload of each host in MB/s")
+    parser.add_argument("--down", type=float, default=6, help="download of each host in MB/s")
+    parser.add_argument("--delay", type=float, default=20, help="base latency to the router in ms")
+    parser.add_argument("--loss", type=float, default=0, help="packet loss at each host in %%")
     parser.add_argument("--slow", type=float, default=1,
-                        help="times as slow as the others' is the last host's line")
-    parser.add_argument("--hidden", type=int, default=256)
-    parser.add_argument("--steps", type=int, default=200)
-    parser.add_argument("--congestion-control", help="as cubic; without it, the system's")
+                        help="divide the last host's bandwidth by this factor")
+    parser.add_argument("--hidden", type=int, default=256, help="hidden units of the model")
+    parser.add_argument("--steps", type=int, default=200, help="optimizer steps per peer")
+    parser.add_argument("--congestion-control",
+                        help="TCP congestion control, such as cubic (default: the system's)")
     options = parser.parse_args()
     programs = pathlib.Path(options.build) / "bin"
     if problem := problem_with(options, programs):
@@ -173,7 +174,7 @@ def main():
         router = start_router(programs / "wide_area_router", hosts, options)
         members = train(hosts, programs / "moshpit", options)
     except (OSError, subprocess.CalledProcessError) as error:
-        sys.exit("wide_area.py: The network could not be made: %s" % error)
+        sys.exit("wide_area.py: Cannot set up the network: %s" % error)
     except KeyboardInterrupt:
         sys.exit(130)
     finally:

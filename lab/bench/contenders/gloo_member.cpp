@@ -33,7 +33,7 @@ using GlooContext = std::shared_ptr<gloo::rendezvous::Context>;
 class Folder {
  public:
   Folder() : path_((std::filesystem::temp_directory_path() / "moshpit-gloo-XXXXXX").string()) {
-    if (!mkdtemp(path_.data())) throw std::runtime_error("no folder for gloo's addresses");
+    if (!mkdtemp(path_.data())) throw std::runtime_error("cannot create Gloo's rendezvous folder");
   }
   const std::string& path() const { return path_; }
   void remove() const { std::filesystem::remove_all(path_); }
@@ -123,7 +123,8 @@ void die_after(double seconds) {
   event.sigev_notify = SIGEV_SIGNAL;
   event.sigev_signo = SIGKILL;
   timer_t timer{};
-  if (timer_create(CLOCK_MONOTONIC, &event, &timer) != 0) throw std::runtime_error("no timer");
+  if (timer_create(CLOCK_MONOTONIC, &event, &timer) != 0)
+    throw std::runtime_error("cannot create a timer");
   const auto nanoseconds = static_cast<long>(std::max(seconds, 1e-6) * 1e9);
   itimerspec due{};
   due.it_value = {nanoseconds / 1'000'000'000, nanoseconds % 1'000'000'000};

@@ -21,7 +21,7 @@ FleetMachine read_machine(DevicesFile& file) {
   FleetMachine machine;
   const toml::table* devices = file.table("albert_machine.devices");
   if (!devices || devices->size() != 1) {
-    file.object("the machine has devices of one type");
+    file.object("'albert_machine.devices' must list exactly one device type");
     return machine;
   }
   const std::string type(devices->begin()->first.str());
@@ -103,7 +103,7 @@ Result<Fleet> read_fleet(std::string_view text) {
   fleet.parameters = file.positive("albert_large.parameters");
   fleet.charged_batch = file.positive("albert_large.batch");
   fleet.bytes_per_value = file.positive("albert_large.bytes_per_value");
-  if (fleet.latency_max < fleet.latency_min) file.object("latencies are the least first");
+  if (fleet.latency_max < fleet.latency_min) file.object("latencies must be written as [min, max]");
   if (file.problem()) return *file.problem();
   return fleet;
 }

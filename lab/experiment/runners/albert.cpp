@@ -60,6 +60,15 @@ std::string describe(const AlbertScale& scale) {
                      scale.lesson.batch, scale.lesson.steps);
 }
 
+// For people. The text of describe() must not change: it is a key of cached results.
+std::string heading_of(const AlbertScale& scale) {
+  const AlbertChoice& model = scale.model;
+  return fmt::format(
+      "ALBERT: {} layers, hidden {}, embedding {}, vocab {}, seq {}, batch {}, {} steps",
+      model.layers, model.hidden, model.embedding, model.vocabulary, model.sequence,
+      scale.lesson.batch, scale.lesson.steps);
+}
+
 int report(const AlbertExperiment& options, const AlbertScale& scale, const AlbertFindings& found,
            const Output& output) {
   output.say(albert_text(found));
@@ -68,7 +77,7 @@ int report(const AlbertExperiment& options, const AlbertScale& scale, const Albe
   line["model"] = describe(scale);
   output.event(line);
   if (!options.plot.empty()) {
-    const auto drawn = write_picture(options.plot, albert_picture(found, describe(scale)));
+    const auto drawn = write_picture(options.plot, albert_picture(found, heading_of(scale)));
     if (!drawn) return output.fail(drawn.error());
   }
   return 0;
@@ -88,9 +97,9 @@ int run_albert_experiment(const AlbertExperiment& options, const Output& output,
   if (const auto good = check_picture_file(options.plot); !good) return output.fail(good.error());
   const AlbertScale scale = scale_of(options);
   const auto absences = draw_absences(*fleet, horizon, fleet_seed);
-  output.say(describe(scale) + "\n");
+  output.say(heading_of(scale) + "\n");
   const auto learners = [&]() -> Result<LearnerSource> {
-    output.say("learning the pieces of words ...");
+    output.say("training the tokenizer ...");
     auto parts = make_albert_parts(scale.model, fleet->peers.size());
     if (!parts) return parts.error();
     return LearnerSource(*std::move(parts));

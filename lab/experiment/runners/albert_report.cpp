@@ -32,7 +32,7 @@ json or_null(const std::optional<double>& value) { return value ? json(*value) :
 
 std::string table(const AlbertComparison& comparison) {
   std::string text = fmt::format("{:20} {:>9} {:>9} {:>11} {:>7} {:>14} {:>9}\n", "", "samples/s",
-                                 "predicted", "final loss", "steps", "to the target", "cost");
+                                 "predicted", "final loss", "steps", "time to target", "cost");
   for (const AlbertMethod& method : comparison.methods) {
     text +=
         fmt::format("{:20} {:>9.0f} {:>9.0f} {:>11.3f} {:>7} {:>14} {:>9}\n", method.title,
@@ -45,17 +45,17 @@ std::string table(const AlbertComparison& comparison) {
 std::string swarm_sentences(const std::string& name, const SwarmOutcome& swarm) {
   const SampleTally& samples = swarm.samples;
   return fmt::format(
-      "{}: an averaging step takes {:.1f} s, groups have {:.1f} members, {} of {} rounds failed; "
-      "{} "
-      "peers were taken, {} came back and had the state; {:.1f} % of the samples were lost.\n",
+      "{}: an averaging step takes {:.1f} s, groups have {:.1f} peers, {} of {} rounds failed; {} "
+      "preemptions, {} peers rejoined and downloaded the state; {:.1f} % of the samples were "
+      "lost.\n",
       name, swarm.averaging_seconds, swarm.members, swarm.rounds_failed, swarm.rounds,
       swarm.preemptions, swarm.returns_with_state, 100 * samples.lost / samples.worked);
 }
 
 std::string speeds_text(const AlbertComparison& comparison) {
   std::string text =
-      "With devices of other speeds, sooner than the machine (its devices as well; "
-      "only the peers'), and cheaper:\n";
+      "Sensitivity to GPU speed. Columns: GPU speed; speedup over the single machine if all GPUs\n"
+      "change; speedup if only the peers' GPUs change; the machine's cost divided by the peers'.\n";
   const auto line = [](double speed, const std::optional<double>& all,
                        const std::optional<double>& peers, const std::optional<double>& cost) {
     return fmt::format("  {:4.0f} % {:>7} {:>7} {:>7}\n", 100 * speed, ratio_of(all),
@@ -71,13 +71,12 @@ std::string speeds_text(const AlbertComparison& comparison) {
 std::string comparison_sentences(const AlbertComparison& comparison) {
   const AlbertMethod& machine = comparison.methods[0];
   const AlbertMethod& moshpit = comparison.methods[1];
-  if (!comparison.speedup) return "The peers do not come to the target.\n";
+  if (!comparison.speedup) return "The peers do not reach the target loss.\n";
   return fmt::format(
-      "The peers come to the target {:.2f} times as soon as the machine, for 1/{:.2f} of its "
-      "cost.\n"
-      "  They train {:.2f} times as many samples a second ({:.2f} by the cost model) and need "
-      "{:.2f} "
-      "times as many of them.\n",
+      "The peers reach the target loss {:.2f} times as fast as the single machine, at 1/{:.2f} of "
+      "its cost.\n"
+      "  They process {:.2f} times as many samples per second (cost model: {:.2f}) and need {:.2f} "
+      "times as many samples.\n",
       *comparison.speedup, *comparison.cost_ratio, moshpit.measured / machine.measured,
       moshpit.predicted / machine.predicted, moshpit.reached->samples / machine.reached->samples);
 }
@@ -127,8 +126,10 @@ AlbertFindings find_out(const AlbertOutcomes& outcomes, const Fleet& fleet,
 }
 
 std::string albert_text(const AlbertFindings& found) {
-  return fmt::format("The target is the machine's loss after {:.0f} % of its steps, {:.3f}.\n\n",
-                     100 * target_share, found.comparison.target) +
+  return fmt::format(
+             "The target is the single machine's loss after {:.0f} % of its steps: {:.3f}. Times "
+             "are simulated.\n\n",
+             100 * target_share, found.comparison.target) +
          table(found.comparison) + "\n" + comparison_sentences(found.comparison) +
          swarm_sentences("Moshpit, overlap", found.overlapped) +
          swarm_sentences("Moshpit", found.waiting) + speeds_text(found.comparison);
@@ -157,8 +158,8 @@ json albert_json(const AlbertFindings& found) {
 
 std::string albert_picture(const AlbertFindings& found, const std::string& title) {
   Panel panel;
-  panel.x_title = "hours of virtual time";
-  panel.y_title = "loss on what nobody trains on, nats";
+  panel.x_title = "simulated hours";
+  panel.y_title = "held-out loss (nats)";
   panel.target = found.comparison.target;
   for (const AlbertMethod& method : found.comparison.methods) {
     Curve curve{method.title, {}};

@@ -51,7 +51,7 @@ TEST(AlbertReport, TellsMachinesEverything) {
 
 TEST(AlbertReport, TellsPeopleHowMuchSooner) {
   const std::string text = albert_text(some_findings());
-  EXPECT_NE(text.find("2.00 times as soon as the machine"), std::string::npos) << text;
+  EXPECT_NE(text.find("2.00 times as fast as the single machine"), std::string::npos) << text;
   EXPECT_NE(text.find("7.1 % of the samples were lost"), std::string::npos) << text;
   const std::string picture = albert_picture(some_findings(), "title");
   EXPECT_NE(picture.find("one machine"), std::string::npos);

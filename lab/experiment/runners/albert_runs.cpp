@@ -81,7 +81,7 @@ class AlbertRunner {
 
   // Two at a time: each is one thread's work and independent of the others.
   void run(const LearnerSource& source) {
-    ProgressBar bar("percents of all runs", percents * all_runs.size());
+    ProgressBar bar("all runs", percents * all_runs.size());
     bar_ = &bar;
     auto made = side_by_side<SwarmOutcome>(all_runs.size(), 2, interrupt_, [&](std::size_t i) {
       return outcomes_[i].curve.empty() ? one(i, source) : outcomes_[i];

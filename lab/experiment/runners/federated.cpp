@@ -35,7 +35,7 @@ struct Contestant {
   TrainingMode mode = TrainingMode::moshpit_sgd;
 };
 constexpr std::array contestants{
-    Contestant{"fedavg", "FedAvg, a server", true}, Contestant{"moshpit_sgd", "Moshpit SGD"},
+    Contestant{"fedavg", "FedAvg (server)", true}, Contestant{"moshpit_sgd", "Moshpit SGD"},
     Contestant{"outer", "outer optimizer", false, TrainingMode::outer}};
 
 // All runs of one contestant.
@@ -91,7 +91,7 @@ class Comparison {
     plan.mode = who.mode;
     const FederatedOutcome outcome = find_or_run(who, plan);
     if (interrupt_.requested()) return outcome;
-    output_.say(fmt::format("  {:<18} rate {:<5} seed {}: {:.2f} %", who.title, rate, seed,
+    output_.say(fmt::format("  {:<18} lr {:<5} seed {}: {:.2f} %", who.title, rate, seed,
                             100 * outcome.accuracy));
     output_.event({{"event", "run"},
                    {"method", who.word},
@@ -136,14 +136,19 @@ std::string row(const Record& record) {
 
 std::string table(const FederatedPlan& plan, const std::vector<Record>& records) {
   std::string text = fmt::format(
-      "\n{} peers, Dirichlet {}, {:.0f} % outbound-only; a peer leaves or dies {} times\n\n"
+      "\n"
+      "{} peers, Dirichlet alpha {}, {:.0f} % outbound-only; a peer leaves or crashes {} times on "
+      "average\n"
+      "'peer %' is the accuracy of a peer's own model, 'up %' the share of time online, and * "
+      "marks a\n"
+      "learning rate at the edge of the search range.\n\n"
       "{:<18} {:>7} {:>12} {:>6} {:>9} {:>8} {:>6} {:>5} {:>5} {:>5}\n",
-      plan.peers, plan.concentration, 100 * plan.outbound_only, plan.departures, "method", "rate ",
-      "accuracy %", "own %", "samples", "steps", "here %", "died", "left", "back");
+      plan.peers, plan.concentration, 100 * plan.outbound_only, plan.departures, "method", "lr ",
+      "accuracy %", "peer %", "samples", "steps", "up %", "died", "left", "back");
   for (const Record& record : records) text += row(record);
   const double server = records.front().accuracy();
   for (std::size_t i = 1; i < records.size(); ++i) {
-    text += fmt::format("{}: {:+.2f} points against FedAvg.\n", records[i].who.title,
+    text += fmt::format("{}: {:+.2f} accuracy points relative to FedAvg.\n", records[i].who.title,
                         100 * (records[i].accuracy() - server));
   }
   return text;
@@ -151,8 +156,8 @@ std::string table(const FederatedPlan& plan, const std::vector<Record>& records)
 
 std::string picture(const FederatedPlan& plan, const std::vector<Record>& records) {
   Panel panel;
-  panel.x_title = "samples of all together";
-  panel.y_title = "accuracy on the test set, %";
+  panel.x_title = "samples (all peers)";
+  panel.y_title = "test accuracy (%)";
   for (const Record& record : records) {
     Curve curve{record.who.title, {}};
     for (const FederatedPoint& point : record.runs.front().curve) {
@@ -160,7 +165,8 @@ std::string picture(const FederatedPlan& plan, const std::vector<Record>& record
     }
     panel.curves.push_back(std::move(curve));
   }
-  const std::string title = fmt::format("{} peers, Dirichlet {}", plan.peers, plan.concentration);
+  const std::string title =
+      fmt::format("{} peers, Dirichlet alpha {}", plan.peers, plan.concentration);
   return svg(LineChart{title, {panel}});
 }
 
@@ -217,8 +223,9 @@ int run_federated_experiment(FederatedExperiment options, const Output& output,
   const auto data = load(options);
   if (!data) return output.fail(data.error());
   if (options.plan.peers > data->train.size()) {
-    return output.fail(Error(ErrorCode::invalid_argument,
-                             "There are more peers than examples: take fewer, or other data."));
+    return output.fail(Error(
+        ErrorCode::invalid_argument,
+        "There are more peers than training examples. Lower --peers or use a larger dataset."));
   }
   if (!options.quick) {
     options.plan.batches = full_batches;

@@ -26,8 +26,8 @@ void read_line(const std::string& program, const std::string& text,
 Result<std::string> digest_of(const std::filesystem::path& file) {
   const auto bytes = whole_file(file);
   if (!bytes || bytes->empty()) {
-    return Error(ErrorCode::io, fmt::format("'{}' cannot be read, by which finished runs are told "
-                                            "from those of another program: permit it",
+    return Error(ErrorCode::io, fmt::format("Cannot read '{}', whose hash identifies this build's "
+                                            "cached results. Make it readable.",
                                             file.string()));
   }
   return RunId{sha256(as_bytes(*bytes))}.text();
@@ -51,9 +51,10 @@ Result<KeyedLines> KeyedLines::open(const std::filesystem::path& folder,
   // After a line that was cut off.
   lines.file_ << '\n' << std::flush;
   if (!lines.file_) {
-    return Error(ErrorCode::io, fmt::format("finished runs cannot be kept in '{}': name another "
-                                            "folder with --results",
-                                            folder.string()));
+    return Error(
+        ErrorCode::io,
+        fmt::format("Cannot cache results in '{}'. Choose a writable folder with --results.",
+                    folder.string()));
   }
   return lines;
 }
@@ -71,8 +72,8 @@ void KeyedLines::add(const std::string& key, const json& value) {
   file_ << json{{"program", program_}, {"key", key}, {"value", value}}.dump() << '\n' << std::flush;
   if (file_) return;
   std::fputs(
-      "moshpit: a finished run could not be kept, and would be made again: see that the "
-      "folder of --results has room\n",
+      "moshpit: could not cache a finished run, so it will be repeated next time. Check the free "
+      "space in the --results folder.\n",
       stderr);
   file_.clear();  // there may be room for the next one
   file_ << '\n';

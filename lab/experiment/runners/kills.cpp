@@ -38,18 +38,20 @@ int run_kills_experiment(const KillsExperiment& options, const Output& output,
       options.data.empty() ? Result<Dataset>(draw_digits()) : read_dataset(options.data);
   if (!data) return output.fail(data.error());
   if (options.plan.peers > data->train.size()) {
-    return output.fail(Error(ErrorCode::invalid_argument,
-                             "There are more peers than examples: take fewer, or other data."));
+    return output.fail(Error(
+        ErrorCode::invalid_argument,
+        "There are more peers than training examples. Lower --peers or use a larger dataset."));
   }
-  output.say(fmt::format("{} peers, left alone and with {} kills:", options.plan.peers,
+  output.say(fmt::format("{} peers, without failures and with {} kills:", options.plan.peers,
                          options.plan.kills));
   const auto both = calm_and_hunted(options.plan, *data, interrupt);
   if (!both) return Interrupt::exit_code;
   const SurvivalOutcome& without = both->front();
   const SurvivalOutcome& with = both->back();
-  output.say(fmt::format(
-      "  test loss {:.4f} in the last twentieth of {} samples, and {:.4f} a quarter of them before",
-      without.last_loss, without.samples, without.earlier_loss));
+  output.say(
+      fmt::format("  without failures: test loss {:.4f} over the last 5 % of {} samples ({:.4f} a "
+                  "quarter of the run earlier)",
+                  without.last_loss, without.samples, without.earlier_loss));
   const double ratio = with.last_loss / without.last_loss;
   output.event({{"event", "report"},
                 {"peers", options.plan.peers},
@@ -64,15 +66,16 @@ int run_kills_experiment(const KillsExperiment& options, const Output& output,
                 {"virtual_seconds_without", without.virtual_seconds},
                 {"virtual_seconds_with", with.virtual_seconds}});
   if (std::isnan(with.last_loss)) {
-    return output.fail(Error(ErrorCode::unreachable,
-                             "With so many kills no peer was left that had the state of the run: "
-                             "take more peers or fewer --kills."));
+    return output.fail(Error(
+        ErrorCode::unreachable,
+        "Every peer that had the training state was killed. Raise --peers or lower --kills."));
   }
-  output.say(fmt::format(
-      "  test loss {:.4f} at as many samples, with {} kills: {:+.2f} %\n"
-      "  {:.0f} s of the simulated world instead of {:.0f} s, {} averaging steps instead of {}",
-      with.last_loss, with.kills, 100 * (ratio - 1), with.virtual_seconds, without.virtual_seconds,
-      with.averaging_steps, without.averaging_steps));
+  output.say(
+      fmt::format("  with failures: test loss {:.4f} after the same number of samples and {} kills "
+                  "({:+.2f} %)\n"
+                  "  {:.0f} simulated seconds instead of {:.0f}, {} averaging steps instead of {}",
+                  with.last_loss, with.kills, 100 * (ratio - 1), with.virtual_seconds,
+                  without.virtual_seconds, with.averaging_steps, without.averaging_steps));
   return 0;
 }
 

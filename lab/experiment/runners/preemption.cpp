@@ -63,13 +63,12 @@ Curve curve(const std::string& name, const PreemptionOutcome& outcome, bool by_t
 
 std::string picture(const PreemptionOutcome& swarm, const PreemptionOutcome& one) {
   LineChart chart;
-  chart.title = "Loss of the batches";
+  chart.title = "Training loss";
   for (const bool by_time : {false, true}) {
     Panel panel;
     panel.x_title = by_time ? "minutes" : "samples";
-    panel.y_title = "nats";
-    panel.curves = {curve("one process", one, by_time),
-                    curve("killed all the time", swarm, by_time)};
+    panel.y_title = "loss (nats)";
+    panel.curves = {curve("one process", one, by_time), curve("preempted peers", swarm, by_time)};
     chart.panels.push_back(std::move(panel));
   }
   return svg(chart);
@@ -87,18 +86,18 @@ std::string table(const PreemptionOutcome& swarm, const PreemptionOutcome& one) 
   const auto& counts = swarm.counts;
   const auto [least, most] = std::ranges::minmax(swarm.losses);
   return fmt::format(
-      "{:<22} {:>7} {:>7} {:>9} {:>9} {:>6} {:>7} {:>8}\n{}{}\n"
-      "Loss on what nobody trained on: {:+.2f} % of that of one process. The {} peers that came to "
-      "the end\nare between {:.4f} and {:.4f}.\n"
-      "{} rounds averaged, {} of them went on without a member that was lost in it; {} times a "
-      "peer met\nnobody, {} times a round came to nothing. {} processes ended by themselves and "
-      "were started again.\n"
-      "{:.0f} samples went into steps. Those who lived to tell had computed {:.0f}.",
-      "", "loss", "steps", "samples", "a step", "kills", "rejoins", "minutes",
-      row("one process", one), row("killed all the time", swarm),
-      100 * (swarm.loss() / one.loss() - 1), swarm.losses.size(), least, most, counts.averaged,
-      counts.taken_over, counts.alone, counts.failed, swarm.failures, counts.samples,
-      counts.computed);
+      "{:<22} {:>7} {:>7} {:>9} {:>9} {:>6} {:>7} {:>8}\n"
+      "{}{}\n"
+      "Held-out loss: {:+.2f} % relative to one process. The {} peers that finished range from "
+      "{:.4f} to {:.4f}.\n"
+      "{} rounds averaged, and {} of them lost a peer midway; a peer found no group {} times, and "
+      "a round failed {} times.\n"
+      "{} processes exited unexpectedly and were restarted.\n"
+      "Optimizer steps used {:.0f} samples; the peers reported computing {:.0f}.",
+      "", "loss", "steps", "samples", "batch", "kills", "rejoins", "minutes",
+      row("one process", one), row("preempted peers", swarm), 100 * (swarm.loss() / one.loss() - 1),
+      swarm.losses.size(), least, most, counts.averaged, counts.taken_over, counts.alone,
+      counts.failed, swarm.failures, counts.samples, counts.computed);
 }
 
 nlohmann::json report(const PreemptionExperiment& options, const PreemptionOutcome& swarm,
@@ -136,8 +135,7 @@ void give_each_one_thread() { setenv("OMP_NUM_THREADS", "1", 0); }
 Result<PreemptionOutcome> find_or_run(const PreemptionPlan& plan, PreemptionStore& store,
                                       const Output& output, const Interrupt& interrupt) {
   if (auto found = store.find(plan)) {
-    output.say(
-        "  this run was kept from before; with another folder for --results it is made anew");
+    output.say("  using the cached result; pass another --results folder to run it again");
     found->was_kept = true;
     return *std::move(found);
   }
@@ -159,7 +157,7 @@ int run_preemption_experiment(PreemptionExperiment options, const Output& output
   give_each_one_thread();
   plan.devices = devices(options.peers);
   if (plan.steps == 0) plan.steps = options.quick ? quick_steps : full_steps;
-  output.say(fmt::format("{} processes that are killed, one every {:.0f} s on the mean:",
+  output.say(fmt::format("{} peer processes, with one kill every {:.0f} s on average:",
                          options.peers, plan.kill_every));
   auto swarm = find_or_run(plan, *store, output, interrupt);
   if (interrupt.requested()) return Interrupt::exit_code;

@@ -119,13 +119,13 @@ Result<void> PreemptionRun::watch() {
     if (now() - newest_step_came_ < patience) continue;
     if (ending()) return {};
     return Error(ErrorCode::unreachable,
-                 fmt::format("Nobody made a step for {:.0f} s after step {}: the run hangs.",
+                 fmt::format("The run hangs: no peer made progress for {:.0f} s after step {}.",
                              patience, newest_step()));
   }
   if (interrupt_.requested() || ending()) return {};
   return Error(ErrorCode::unreachable,
-               fmt::format("No peer came to the end of the run: the last one was lost after step "
-                           "{}, {} having been killed and {} having ended by themselves.",
+               fmt::format("No peer finished the run. The last one was lost after step {}; {} were "
+                           "killed and {} exited unexpectedly. Raise --kill-every or lower --away.",
                            newest_step(), outcome_.kills, outcome_.failures));
 }
 
@@ -155,7 +155,8 @@ Result<void> PreemptionRun::notice_ends() {
     const int code = members_.exit_code(*seat.process);
     // Whoever ends before anybody made a step would end like that again.
     if (code == wrong_words || (code > 0 && newest_step() == 0)) {
-      return Error(ErrorCode::invalid_argument, "The processes cannot train this: see above.");
+      return Error(ErrorCode::invalid_argument,
+                   "The peer processes rejected these settings. See their errors above.");
     }
     if (code > 0 && !ending()) ++outcome_.failures;
     seat = Seat{};
@@ -206,8 +207,8 @@ void PreemptionRun::tell() {
   if (curve.empty()) return;
   const TrainingTally::Point& last = curve.back();
   output_.say(
-      fmt::format("  {:4.0f} s  step {:4}  {:6.0f} samples  loss {:.3f}  {} of {} train, {} "
-                  "killed, {} came back",
+      fmt::format("  {:4.0f} s  step {:4}  {:6.0f} samples  loss {:.3f}  {} of {} peers training, "
+                  "{} killed, {} rejoined",
                   now(), newest_step(), last.samples, last.loss, training(), seats_.size(),
                   outcome_.kills, outcome_.rejoins));
   output_.event({{"event", "progress"},

@@ -104,9 +104,10 @@ class Runs {
   // A log has no bar, and is all that is seen of hours.
   void tell(const RunChoice& choice, double accuracy) const {
     const MethodDescription& method = describe(choice.method);
-    output_.say(fmt::format("  {:.2f} %  {}: {} at {:.0f} %, rate {}, period {}, slow {}, seed {}",
-                            100 * accuracy, method.title, choice.cluster, 100 * choice.speed,
-                            choice.rate, choice.period, choice.slow_momentum, choice.seed));
+    output_.say(fmt::format(
+        "  {:.2f} %  {}: {} cluster at {:.0f} % GPU speed, lr {}, period {}, SlowMo {}, seed {}",
+        100 * accuracy, method.title, choice.cluster, 100 * choice.speed, choice.rate,
+        choice.period, choice.slow_momentum, choice.seed));
     output_.event({{"event", "run"},
                    {"method", method.word},
                    {"cluster", choice.cluster},
@@ -137,9 +138,9 @@ class Runs {
 std::string title_of(const ResNetExperiment& options, const Cluster& cluster,
                      const ResNetScale& scale) {
   const std::string model = options.model == "resnet"
-                                ? "a residual network of two blocks"
-                                : fmt::format("a network of {} hidden units", hidden_units);
-  return fmt::format("{} cluster, {} devices; {}, batches of {}, {} passes", options.cluster,
+                                ? "a two-block ResNet"
+                                : fmt::format("an MLP with {} hidden units", hidden_units);
+  return fmt::format("{} cluster, {} GPUs; {}, batch size {}, {} epochs", options.cluster,
                      cluster.devices.size(), model, scale.batch,
                      scale.passes_on(cluster.devices.size()));
 }
@@ -147,8 +148,9 @@ std::string title_of(const ResNetExperiment& options, const Cluster& cluster,
 std::string choices_text(const ResNetExperiment& options, const ResNetScale& scale) {
   const Cluster chooses = read_cluster(devices_text(), scale.cluster_to_choose).value();
   return fmt::format(
-      "Each method takes the best of the rates {}, periods {} and slow momenta {}; on {} devices "
-      "if it averages parameters.\nSeeds: {} to choose, {} to measure, {} at other speeds.",
+      "Each method is tuned over learning rates {}, periods {} and SlowMo momenta {}; methods that "
+      "average parameters are tuned on {} GPUs.\n"
+      "Seeds: {} for tuning, {} for evaluation, {} at other GPU speeds.",
       fmt::join(scale.rates, "/"), fmt::join(scale.periods, "/"),
       fmt::join(scale.slow_momenta, "/"), chooses.devices.size(), scale.seeds_to_choose,
       options.seeds, scale.seeds_at_other_speeds);
@@ -164,11 +166,10 @@ int run_resnet_experiment(const ResNetExperiment& options, const Output& output,
   const auto dataset = load(options);
   if (!dataset) return output.fail(dataset.error());
   if (cluster->devices.size() > dataset->train.size()) {
-    return output.fail(
-        Error(ErrorCode::invalid_argument,
-              fmt::format("{} devices need an image each, and there are {}: take more "
-                          "data.",
-                          cluster->devices.size(), dataset->train.size())));
+    return output.fail(Error(ErrorCode::invalid_argument,
+                             fmt::format("{} simulated GPUs need at least one image each, but the "
+                                         "dataset has {}. Use a larger dataset.",
+                                         cluster->devices.size(), dataset->train.size())));
   }
   auto store = RunStore::open(options.results);
   if (!store) return output.fail(store.error());

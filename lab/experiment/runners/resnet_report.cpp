@@ -33,7 +33,7 @@ std::string time_to(const MethodOutcome& method, std::size_t target) {
 
 std::string table_row(const MethodOutcome& method) {
   return fmt::format(
-      "{:24} {:>5} {:>6} {:>4} {:>9.0f} {:>9.0f} {:>6.2f} ±{:.2f} {:>6.2f} {:>13} {:>13} {:>13}\n",
+      "{:24} {:>5} {:>6} {:>6} {:>9.0f} {:>9.0f} {:>6.2f} ±{:.2f} {:>6.2f} {:>13} {:>13} {:>13}\n",
       describe(method.method).title, method.rate, method.period, method.slow_momentum,
       method.samples_per_second, method.predicted_samples_per_second, 100 * method.final_accuracy,
       100 * method.final_deviation, 100 * method.own_accuracy, time_to(method, 0),
@@ -42,9 +42,9 @@ std::string table_row(const MethodOutcome& method) {
 
 std::string table(const StudyOutcome& outcome) {
   std::string text =
-      fmt::format("{:24} {:>5} {:>6} {:>4} {:>9} {:>9} {:>12} {:>6} {:>13} {:>13} {:>13}\n",
-                  "method", "rate", "period", "slow", "samples/s", "predicted", "final %", "own %",
-                  "to the target", "-0.5", "-2");
+      fmt::format("{:24} {:>5} {:>6} {:>6} {:>9} {:>9} {:>12} {:>6} {:>13} {:>13} {:>13}\n",
+                  "method", "lr", "period", "SlowMo", "samples/s", "predicted", "final %", "peer %",
+                  "to target", "to 2nd target", "to 3rd target");
   for (const MethodOutcome& method : outcome.speeds.front().methods) text += table_row(method);
   return text;
 }
@@ -56,8 +56,8 @@ std::string why(const MethodOutcome& moshpit, const MethodOutcome& other, double
       moshpit.predicted_samples_per_second / other.predicted_samples_per_second;
   const double more = moshpit.targets[0].samples / other.targets[0].samples;
   return fmt::format(
-      "  It trains {:.2f} times as many samples a second ({:.2f} by the cost model, {:.2f} if no "
-      "device ever waited) and needs {:.2f} times as many of them.\n",
+      "  It processes {:.2f} times as many samples per second (cost model: {:.2f}; with no idle "
+      "time: {:.2f}) and needs {:.2f} times as many samples.\n",
       faster, predicted, most_a_second / other.samples_per_second, more);
 }
 
@@ -67,7 +67,7 @@ std::string comparison(const SpeedOutcome& at_speed, const MethodOutcome& other)
   const auto title = describe(other.method).title;
   const auto speedup = at_speed.over(&other, 0);
   if (!speedup) return fmt::format("{} does not reach the target with every seed.\n", title);
-  return fmt::format("{} reaches the target {:.2f} times as soon as {}.\n",
+  return fmt::format("{} reaches the target {:.2f} times as fast as {}.\n",
                      describe(moshpit.method).title, *speedup, title) +
          why(moshpit, other, at_speed.most_samples_per_second);
 }
@@ -81,10 +81,11 @@ bool has(const SpeedOutcome& at_speed, IsOfKind is_of_kind) {
 
 // The target is set on the homogeneous cluster; on another one AR-SGD trains larger batches.
 std::string where_it_ends(const MethodOutcome& moshpit, const StudyOutcome& outcome) {
-  std::string text = fmt::format("It ends {:+.2f} points from the AR-SGD that sets the target",
-                                 100 * (moshpit.final_accuracy - outcome.all_reduce_accuracy));
+  std::string text = fmt::format(
+      "Its final accuracy differs by {:+.2f} points from the AR-SGD run that sets the target",
+      100 * (moshpit.final_accuracy - outcome.all_reduce_accuracy));
   if (const MethodOutcome* here = outcome.speeds.front().find(Method::all_reduce)) {
-    text += fmt::format(", and {:+.2f} from that of this table",
+    text += fmt::format(", and by {:+.2f} from AR-SGD in this table",
                         100 * (moshpit.final_accuracy - here->final_accuracy));
   }
   return text + ".\n";
@@ -102,7 +103,7 @@ std::string comparisons(const StudyOutcome& outcome) {
   if (has_gossip && !at_speed.best_gossip(0)) {
     text += "No gossip method reaches the target with every seed.\n";
   } else if (has(at_speed, is_push_sum) && !at_speed.best_push_sum(0)) {
-    text += "No SGP reaches the target with every seed.\n";
+    text += "No SGP variant reaches the target with every seed.\n";
   }
   const std::array others{at_speed.best_gossip(0), at_speed.best_push_sum(0),
                           at_speed.find(Method::all_reduce), at_speed.best_all_reduce(0),
@@ -119,12 +120,12 @@ std::string ratio(std::optional<double> value) {
 }
 
 std::string speeds_text(const StudyOutcome& outcome) {
-  std::string text = "With devices of other speeds, sooner than the best gossip and than AR-SGD:\n";
+  std::string text = "Speedup at other GPU speeds, over the best gossip method and over AR-SGD:\n";
   for (const SpeedOutcome& at_speed : outcome.speeds) {
     const MethodOutcome* gossip = at_speed.best_gossip(0);
     text += fmt::format("  {:4.0f} %   {:>5} ({})   {:>5}\n", 100 * at_speed.speed,
                         ratio(at_speed.over_best_gossip(0)),
-                        gossip ? describe(gossip->method).title : "nobody",
+                        gossip ? describe(gossip->method).title : "none",
                         ratio(at_speed.over_all_reduce(0)));
   }
   return text;
@@ -136,9 +137,10 @@ std::string other_targets(const StudyOutcome& outcome) {
   std::string text;
   for (std::size_t i = 1; i < target_count; ++i) {
     if (!usual.best_moshpit(i)) continue;
-    text += fmt::format("At {:.2f} % it is {} times as soon as the best gossip and {} as AR-SGD.\n",
-                        100 * outcome.targets[i], ratio(usual.over_best_gossip(i)),
-                        ratio(usual.over_all_reduce(i)));
+    text += fmt::format(
+        "To {:.2f} % accuracy, its speedup is {} over the best gossip method and {} over AR-SGD.\n",
+        100 * outcome.targets[i], ratio(usual.over_best_gossip(i)),
+        ratio(usual.over_all_reduce(i)));
   }
   return text;
 }
@@ -149,8 +151,8 @@ std::string averaging_text(const MethodOutcome& moshpit) {
   if (tally.rounds == 0) return "";
   const auto averaged = static_cast<double>(std::max<std::uint64_t>(1, tally.rounds_averaged));
   return fmt::format(
-      "Averaging steps of {} take {:.2f} s; {:.1f} % of the rounds found a group, of "
-      "{:.1f} members; {} failed.\n",
+      "Averaging steps of {} take {:.2f} s; {:.1f} % of rounds found a group (mean size {:.1f}); "
+      "{} rounds failed.\n",
       describe(moshpit.method).title,
       tally.seconds / static_cast<double>(std::max<std::uint64_t>(1, tally.steps)),
       100 * averaged / static_cast<double>(tally.rounds),
@@ -210,8 +212,10 @@ json speed_json(const SpeedOutcome& at_speed, const StudyOutcome& outcome) {
 std::string report_text(const StudyOutcome& outcome) {
   const SpeedOutcome& usual = outcome.speeds.front();
   std::string text = fmt::format(
-      "AR-SGD on the homogeneous cluster ends at {:.2f} %. The target is a point less, "
-      "{:.2f} %; beside it {:.2f} % and {:.2f} %.\n\n",
+      "All-reduce SGD (AR-SGD) on the homogeneous cluster reaches {:.2f} % accuracy. The target is "
+      "one point lower, {:.2f} %; the 2nd and 3rd targets are {:.2f} % and {:.2f} %.\n"
+      "Times are simulated. 'final %' is the test accuracy of the averaged model, and 'peer %' "
+      "that of a peer's own model.\n\n",
       100 * outcome.all_reduce_accuracy, 100 * outcome.targets[0], 100 * outcome.targets[1],
       100 * outcome.targets[2]);
   text += table(outcome) + "\n" + comparisons(outcome) + other_targets(outcome);
@@ -234,8 +238,8 @@ json report_json(const StudyOutcome& outcome) {
 
 std::string report_picture(const StudyOutcome& outcome, const std::string& title) {
   Panel panel;
-  panel.x_title = "hours of virtual time";
-  panel.y_title = "accuracy on the test set, %";
+  panel.x_title = "simulated hours";
+  panel.y_title = "test accuracy (%)";
   panel.target = 100 * outcome.targets[0];
   panel.y_range.emplace(100 * (outcome.targets[0] - shown_below),
                         100 * (outcome.targets[0] + shown_above));

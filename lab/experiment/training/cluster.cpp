@@ -51,7 +51,8 @@ Result<Cluster> read_cluster(std::string_view text, std::string_view name) {
   cluster.latency_min = milliseconds(".latency_milliseconds[0]");
   cluster.latency_max = milliseconds(".latency_milliseconds[1]");
   cluster.round_delay = milliseconds(".round_delay_milliseconds");
-  if (cluster.latency_max < cluster.latency_min) file.object("latencies are the least first");
+  if (cluster.latency_max < cluster.latency_min)
+    file.object("latencies must be written as [min, max]");
   cluster.vector_bytes = file.positive("resnet50.parameters") * sizeof(float);
   cluster.charged_batch = file.positive("resnet50.batch");
   if (file.problem()) return *file.problem();

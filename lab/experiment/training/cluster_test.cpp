@@ -35,7 +35,7 @@ TEST(Cluster, SaysWhatIsWrongWithAFile) {
     return cluster ? std::string() : cluster.error().message();
   };
   EXPECT_NE(message(std::string(devices_text()), "moon").find("'moon'"), std::string::npos);
-  EXPECT_NE(message("= 1").find("no TOML"), std::string::npos);
+  EXPECT_NE(message("= 1").find("not valid TOML"), std::string::npos);
   EXPECT_NE(message(replaced("samples_per_second = 405", "samples_per_second = 0"))
                 .find("'device.v100.samples_per_second'"),
             std::string::npos);
