@@ -27,6 +27,11 @@ add_test(NAME tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tid
 add_test(NAME tidy_planted
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py --planted)
 
+add_subdirectory(compat)
+add_test(NAME lint_planted COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint/lint_test.py)
+add_test(NAME cli_reference COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/script/cli-reference --check
+                                    $<TARGET_FILE:moshpit_program>)
+
 # A test that hangs is to be named by a run that still ends in time.
 set(patience 400)
 set(failpoint_seeds 3)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Two machines fine-tune a pretrained model, as examples/05_fine_tune.py has it.
 
-  PYTHONPATH=build/release/python build/hugging-face/bin/python3 python/test/fine_tuning_test.py
+  PYTHONPATH=build/release/python build/pytorch/bin/python3 python/test/fine_tuning_test.py
 """
 
 import os
@@ -42,7 +42,7 @@ def main():
         outputs = [process.communicate(timeout=PATIENCE)[0] for process in (first, second)]
         print(*outputs)
         assert first.returncode == second.returncode == 0
-        losses = re.findall(r"2 machines, loss (.*)", outputs[1])
+        losses = re.findall(r"2 peers, loss (.*)", outputs[1])
         assert 0 < float(losses[-1]) < 8, "they trained together, and not from nothing"
         first, second = (one / "fine-tuned" / "adapter_model.safetensors" for one in folders)
         assert first.read_bytes() == second.read_bytes(), "both end with the same"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """transformers.Trainer trains together with other peers.
 
-  PYTHONPATH=build/release/python build/hugging-face/bin/python3 python/test/transformers_test.py
+  PYTHONPATH=build/release/python build/pytorch/bin/python3 python/test/transformers_test.py
 """
 
 import tempfile
