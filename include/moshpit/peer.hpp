@@ -110,7 +110,8 @@ struct Notice {
 // they are laid out is for the trainer to know.
 struct RunState {
   std::uint64_t step = 0;
-  Values values;
+  Values values;    // plan().elements values, followed by plan().attachments more
+  double work = 0;  // the samples that the state was trained on
 };
 
 // A state is hashed before it is offered, which takes one to three seconds a gigabyte.
@@ -126,6 +127,11 @@ enum class ChunkOutcome : std::uint8_t {
   left_out,  // replaced by a mean of the others: this peer's value came too late for its group
 };
 
+// What a Trainer tells its group about its contribution, and what the group decided. Both are
+// opaque. A step without them is a plain weighted mean.
+struct Submission;
+struct Review;
+
 // What an averaging step starts from.
 struct StepRequest {
   Averaged what = Averaged::state;
@@ -140,6 +146,7 @@ struct StepRequest {
   // have begun the next one: between steps without local work, whoever was held up catches up.
   bool unhurried = false;
   bool keep_each_round = false;  // keeps the vector after every round, to look at how it converges
+  std::shared_ptr<const Submission> submission{};
 };
 
 struct StepOutcome {
@@ -148,6 +155,7 @@ struct StepOutcome {
   std::vector<ChunkOutcome> chunks;  // one for each `chunk_elements` elements
   std::size_t chunk_elements = 1;
   std::vector<Values> values_after_round;  // only if asked for
+  std::shared_ptr<const Review> review{};  // only if the request had a submission
 };
 
 // Puts the outcome of a step into the caller's vector so that no local work is lost (promise R6).

@@ -20,6 +20,7 @@ inline constexpr std::uint32_t rounds_limit = 256;  // of a step
 // They travel in one answer, with the plan.
 inline constexpr std::size_t model_name_limit = 200;
 inline constexpr std::size_t settings_limit = 4096;
+inline constexpr std::size_t layout_limit = 1024 * 1024;
 
 // How a run trains (trainer.hpp).
 enum class TrainingMode : std::uint8_t {
@@ -84,6 +85,15 @@ struct RunPlan {
   // the number of peers asks for another one, with at most so many places a side (Grid::fitting):
   // at most following_group_limit, and not less than the grid has.
   std::uint32_t largest_group = 0;
+  // TrainedModel::layout of the peer that started the run, at most layout_limit bytes. Empty: only
+  // the lengths are compared, as in runs and checkpoints of release 0.1.0.
+  std::string layout;
+  // The length of TrainedModel::attachments. 0: the run has none.
+  std::uint64_t attachments = 0;
+  // An update is left out of the average if its norm is this many times larger than both the other
+  // members' and the run's recent ones. Its peer is named, and takes the others' state. This
+  // protects against broken machines, not against peers that lie. Greater than 1; 0 turns it off.
+  double outlier_factor = 20;
 
   bool operator==(const RunPlan&) const = default;
 };

@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <string>
 
+#include "moshpit/result.hpp"
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
@@ -40,6 +42,20 @@ struct TrainedModel {
   std::function<void(std::span<const float> part)> store = [](auto) {};
   // Looks at the gradients where they are. Without it they are fetched for each batch.
   std::function<bool()> gradients_are_finite = {};
+
+  // What the values of the spans mean: one line for each tensor, with its name and shape, in the
+  // order of the spans. A peer whose lines differ from the run's is refused. May be empty.
+  std::string layout = {};
+  // Returns this model with its spans in the order of another layout, or an error that names the
+  // first difference. A Trainer calls it first if the run's layout is not this model's; an empty
+  // layout asks for the order of release 0.1.0. Optional.
+  std::function<Result<TrainedModel>(const std::string& layout)> arranged_as = {};
+  // What a late or resumed peer needs bit for bit, but is never averaged, such as integer buffers.
+  // The floats may hold any bits. fetch and store are called for it too. May be empty.
+  std::span<float> attachments = {};
+  // The optimizer's current settings as short text, such as "lr=0.001 weight_decay=0.01". Peers of
+  // a collective run compare it at each step, and warn if it differs. Optional.
+  std::function<std::string()> optimizer_settings = {};
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local

@@ -28,6 +28,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "moshpit/checkpoint.hpp"
@@ -116,6 +117,11 @@ class Trainer {
   // peer back to the latest mean, because such a batch mostly shows that training has run away. So
   // do not hand over a batch that is known to be spoilt, as loss scaling makes them.
   std::uint64_t dropped() const;
+
+  // What the user should know and has not been told yet: a peer whose updates are left out, dropped
+  // work, optimizer settings that differ. Show them, for example after each batch. A lasting cause
+  // is reported ever less often.
+  std::vector<std::string> take_warnings();
 
  private:
   class Work;

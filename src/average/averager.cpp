@@ -8,6 +8,7 @@
 
 #include "average/outcome.hpp"
 #include "base/assert.hpp"
+#include "base/hash.hpp"
 #include "codec/codec.hpp"
 #include "reduce/agreement.hpp"
 #include "reduce/partition.hpp"
@@ -80,7 +81,8 @@ Task<bool> Averager::placed(Time deadline) {
   co_return settled;
 }
 
-Task<StepOutcome> Averager::step(StepRequest request) {
+Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
+  reviewer_ = reviewer;
   if (request.unhurried) patience_.works_for(Duration{0});  // nobody trains between such steps
   begin_step(request.step);
   Travel& travel = travel_of(request.what);
@@ -245,11 +247,13 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   key_ = claims_.key();
   std::string key = key_.text();
   move_on(time, group);
+  if (reviewer_) reviewer_->group_formed(group ? &*group : nullptr, shape_->grid, vector);
   auto report = co_await reduce(std::move(group), vector);
   report.time = time;
   report.grid = shape_->grid;
   report.group = std::move(key);
   report.matching = matching;
+  if (reviewer_) reviewer_->round_ended(report);
   if (observer_) observer_->round_ended(report, vector);
   co_return report;
 }
@@ -272,6 +276,14 @@ Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& v
   // A pause of this peer is nothing that lines do.
   const Duration took = std::min(report.reducing, limits.round);
   if (averaged) patience_.saw_reduction(took, vector_bytes_);
+  co_return report;
+}
+
+Task<RoundReport> Averager::average_state_in(Group group, WeightedVector& state) {
+  group.id = RoundId{Hasher().add(as_bytes("state")).add(group.id.bytes).digest()};
+  all_reduce_.use(states_.codec);
+  const RoundLimits limits = all_reduce_.limits(group, state.values.size());
+  auto report = co_await all_reduce_.reduce(std::move(group), state, limits);
   co_return report;
 }
 
@@ -334,6 +346,7 @@ Search Averager::search_for(RoundTime time) {
   search.oldest_digit = claims_.key().oldest_digit();
   search.guests_expected = patience_.expects_guests();
   search.content = content_;
+  if (reviewer_) search.note = reviewer_->note();
   search.bandwidth = static_cast<std::uint64_t>(all_reduce_.bandwidth());
   search.patience = patience_left(time.round);
   search.longest = patience_.for_latecomers();

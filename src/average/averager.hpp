@@ -22,6 +22,7 @@
 #include "average/encounters.hpp"
 #include "average/patience.hpp"
 #include "average/presence.hpp"
+#include "average/reviewer.hpp"
 #include "average/surveyor.hpp"
 #include "directory/directory.hpp"
 #include "loop/event.hpp"
@@ -75,7 +76,10 @@ class Averager {
     return std::max({clock_ + 1, matchmaking_.newest_step_seen(), at_least});
   }
   // Runs the next averaging step. Requires: values finite, weight finite and not negative.
-  Task<StepOutcome> step(StepRequest request);
+  // The reviewer, if any, outlives the task.
+  Task<StepOutcome> step(StepRequest request, Reviewer* reviewer = nullptr);
+  // Averages a state in the group of the last round, whose members all ask for it after the step.
+  Task<RoundReport> average_state_in(Group group, WeightedVector& state);
 
   // Steps begun so far by this peer, or learnt on joining: the run's clock.
   std::uint64_t steps_begun() const { return clock_; }
@@ -187,6 +191,7 @@ class Averager {
   std::uint64_t content_ = 0;     // StepRequest::content, as long as it holds
   Patience patience_;
   RoundObserver* observer_ = nullptr;
+  Reviewer* reviewer_ = nullptr;  // of the step under way
   std::uint64_t clock_ = 0;
   Time step_began_{};
   Time last_round_began_{};  // its group stood, or was given up

@@ -13,8 +13,12 @@
 
 namespace moshpit {
 
-// The members, and the bandwidth of each.
-using Members = std::map<Contact, std::uint64_t>;
+// What a member has told its leader.
+struct MemberTerms {
+  std::uint64_t bandwidth = 0;
+  Bytes note{};
+};
+using Members = std::map<Contact, MemberTerms>;
 
 // The same nonce and members give the same group. `search.content`: that of all members.
 // Requires: 2 <= members.size() <= most_in_group(search.group_size), the leader among them.

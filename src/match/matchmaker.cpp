@@ -351,7 +351,7 @@ void Matchmaker::extend_patience(Time now) {
 void Matchmaker::start() {
   withdraw();
   const Contact& self = candidates_.self();
-  Members members = {{self, search_.bandwidth}};
+  Members members = {{self, {search_.bandwidth, search_.note}}};
   std::set<PeerId> apart;
   for (const auto& [id, follower] : followers_) {
     apart.insert(follower.terms.apart.begin(), follower.terms.apart.end());
@@ -359,7 +359,8 @@ void Matchmaker::start() {
   }
   for (const auto& [id, follower] : followers_) {
     const bool is_apart = apart.contains(id);
-    members[is_apart ? Contact{id, {}} : follower.contact] = follower.terms.bandwidth;
+    members[is_apart ? Contact{id, {}} : follower.contact] = {follower.terms.bandwidth,
+                                                              follower.terms.note};
   }
   assembled_ = assemble(search_, run_, self.id, members, random_.next());
   assembled_->group.spread = last_arrival_ - first_arrival_;

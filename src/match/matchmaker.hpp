@@ -55,6 +55,7 @@ struct JoinTerms {
   std::uint64_t bandwidth = 0;
   std::vector<PeerId> apart{};
   std::uint64_t content = 0;
+  Bytes note{};
 };
 
 class Matchmaker {

@@ -136,7 +136,7 @@ void Matchmaking::carry_out(const MatchAction& action) {
       return conversations_.spawn(
           ask(action.peer, MatchQuestion{MatchQuestion::Kind::join, key, time, action.number,
                                          maker_->search().bandwidth, maker_->search().apart,
-                                         maker_->search().content}));
+                                         maker_->search().content, maker_->search().note}));
     case MatchAction::Kind::hail:
       return conversations_.spawn(
           ask(action.peer, MatchQuestion{MatchQuestion::Kind::hail, key, time, 0, 0, {}}));
@@ -228,8 +228,9 @@ MatchAnswer Matchmaking::answer_for_key(const Contact& from, const MatchQuestion
   changed_.set();
   if (question.kind == MatchQuestion::Kind::hail) return maker_->hail(from);
   const Contact asker = question.apart.empty() ? from : Contact{from.id, {}};
-  MatchAnswer answer = maker_->join(now(), asker, question.number,
-                                    {question.bandwidth, question.apart, question.content});
+  MatchAnswer answer =
+      maker_->join(now(), asker, question.number,
+                   {question.bandwidth, question.apart, question.content, question.note});
   if (!scope_) carry_out_all();  // of a search that is over, which nobody else takes care of
   return answer;
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/bytes.hpp"
 #include "moshpit/ids.hpp"
 #include "moshpit/report.hpp"
 #include "moshpit/time.hpp"
@@ -41,6 +42,7 @@ struct Search {
   // Whoever trains and says when it comes is awaited until then, if that is not later than this,
   // counted from the call.
   Duration longest{0};
+  Bytes note{};  // for Group::notes
 };
 
 }  // namespace moshpit

@@ -144,7 +144,7 @@ void Peer::Door::hash_and_offer(RunState state, const std::stop_token& stop) {
   if (!hashed) return;
   // What comes back is freed here.
   call([&](Participant& participant) {
-    return participant.offer_state(state.step, *std::move(hashed));
+    return participant.offer_state(state.step, *std::move(hashed), state.work);
   });
 }
 

@@ -99,7 +99,7 @@ Task<Result<RunState>> Participant::download_state(Time deadline, OwnState* own)
 
 Task<Result<RunState>> Participant::fetch_state(Time deadline, OwnState* own) {
   if (!catch_up_ || catch_up_->is_old()) {
-    Download download(network_.loop().now(), plan_->elements);
+    Download download(network_.loop().now(), plan_->elements + plan_->attachments);
     if (own != nullptr) download.begin_with(std::move(*own));
     catch_up_.emplace(network_, directory_, donors_key(), std::move(download));
   }
@@ -128,8 +128,9 @@ std::optional<DownloadProgress> Participant::download_progress() const {
   return catch_up_->download().progress();
 }
 
-std::vector<HashedState> Participant::offer_state(std::uint64_t step, HashedState state) {
-  std::vector<HashedState> unneeded = donor_.offer(step, std::move(state));
+std::vector<HashedState> Participant::offer_state(std::uint64_t step, HashedState state,
+                                                  double work) {
+  std::vector<HashedState> unneeded = donor_.offer(step, std::move(state), work);
   if (progress_) progress_->note_state(donor_.newest());
   return unneeded;
 }

@@ -47,7 +47,7 @@ class Participant {
   // the caller's thread to free. Requires: none is under way.
   std::optional<Download> take_unfinished_download();
   // As Donor::offer().
-  std::vector<HashedState> offer_state(std::uint64_t step, HashedState state);
+  std::vector<HashedState> offer_state(std::uint64_t step, HashedState state, double work = 0);
   std::size_t states_offered() const { return donor_.states(); }
 
   // One averaging step. An outcome without rounds if the run has come to a step that averages

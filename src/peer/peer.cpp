@@ -56,10 +56,11 @@ std::optional<Error> check_entrance(const PeerOptions& options) {
 }
 
 std::optional<Error> check_length(const RunPlan& plan, const Values& state) {
-  if (state.size() == plan.elements) return std::nullopt;
+  const std::uint64_t length = plan.elements + plan.attachments;
+  if (state.size() == length) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
                fmt::format("The given state has {} values, but the run's state has {}.",
-                           state.size(), plan.elements));
+                           state.size(), length));
 }
 
 std::optional<Error> check_request(const RunPlan& plan, const StepRequest& request) {

@@ -10,6 +10,8 @@
 #include "loop/real_loop.hpp"
 #include "peer/progress_board.hpp"
 #include "train/absence.hpp"
+#include "train/attachments.hpp"
+#include "train/model_check.hpp"
 #include "train/step_effect.hpp"
 #include "train/training.hpp"
 
@@ -32,58 +34,6 @@ constexpr double elements_hashed_a_second = 1e8;
 // Others grant everybody more than this: how long exactly need not be told after each batch.
 constexpr Duration short_absence = std::chrono::milliseconds(100);
 
-std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model) {
-  if (!model.optimizer_step) {
-    return Error(ErrorCode::invalid_argument,
-                 "The model has no optimizer: set TrainedModel::optimizer_step.");
-  }
-  if (model.gradients.size() != model.parameters.size()) {
-    return Error(ErrorCode::invalid_argument,
-                 "This model has " + std::to_string(model.parameters.size()) + " parameters and " +
-                     std::to_string(model.gradients.size()) +
-                     " gradients: the two counts must be equal.");
-  }
-  const bool nothing_but_states = plan.mode == TrainingMode::moshpit_sgd;
-  const Codec codec = nothing_but_states ? plan.codec : plan.state_codec;
-  const bool keeps_range = codec == Codec::fp32 || codec == Codec::bf16;
-  const bool travels = plan.mode != TrainingMode::outer && !model.optimizer_state.empty();
-  if (model.divides_by_state && travels && !keeps_range) {
-    return Error(ErrorCode::incompatible,
-                 "The optimizer's second moments (as in Adam) underflow to zero in " +
-                     std::string(name_of(codec)) + ": start the run with the codec fp32 or bf16.");
-  }
-  if (plan.mode == TrainingMode::collective && !model.own_memory.empty()) {
-    return Error(ErrorCode::incompatible,
-                 "In collective mode all peers make the same optimizer step, so the optimizer "
-                 "state cannot stay local: average it too, or choose another mode.");
-  }
-  if (codec == Codec::int8 && !model.statistics.empty()) {
-    return Error(ErrorCode::incompatible,
-                 "int8 rounds small running variances in the model's buffers (BatchNorm) to zero: "
-                 "start the run with another codec for the state.");
-  }
-  const std::uint64_t length = plan_for(model, plan.mode).elements;
-  if (length != plan.elements) {
-    return Error(ErrorCode::incompatible,
-                 "This model's state has " + std::to_string(length) +
-                     " values, but the run's has " + std::to_string(plan.elements) +
-                     ": use the same model and optimizer as the run's first peer.");
-  }
-  if (plan.frozen != 0 && plan.frozen != model.frozen) {
-    return Error(
-        ErrorCode::incompatible,
-        "The frozen weights or the optimizer differ from the run's: load the same pretrained "
-        "weights in the same precision, freeze the same layers and use the same optimizer. To "
-        "allow differences, start the run with a plan whose `frozen` is 0.");
-  }
-  if (nothing_but_states || plan.changes == model.parameters.size()) return std::nullopt;
-  return Error(ErrorCode::incompatible,
-               "This model has " + std::to_string(model.parameters.size()) +
-                   " parameters, but the run averages updates of length " +
-                   std::to_string(plan.changes) +
-                   ": start the run with the plan that plan_for() returns for this model.");
-}
-
 }  // namespace
 
 // The machine, and the step under way.
@@ -91,6 +41,7 @@ class Trainer::Work {
  public:
   Work(Peer& peer, TrainedModel model, std::uint64_t steps_begun)
       : peer_(peer),
+        attachments_(model),
         training_(peer.plan(), std::move(model), steps_begun, Training::Standing::level,
                   RealLoop::since_boot()),
         batch_began_(RealLoop::now()) {}
@@ -110,6 +61,7 @@ class Trainer::Work {
   Result<StepReport> finish();
   bool finished() const { return peer_.has_left() || training_.is_over(run()); }
   double passed() const;
+  std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
   const Training& training() const { return training_; }
 
  private:
@@ -123,12 +75,16 @@ class Trainer::Work {
   // Where there is a step to settle and a report to give.
   std::optional<StepReport> settle_where_it_must();
   void offer_settled(const StepReport& report);
+  void offer_own(std::uint64_t step, Values state);
   void offer(RunState state);
+  void adopt(RunState downloaded);
 
   Peer& peer_;
+  Attachments attachments_;
   Training training_;
   std::optional<StepHandle> under_way_;
   WorkSpeed speed_;
+  std::vector<std::string> warnings_;
   Time batch_began_;
   Absence absence_;          // of the caller
   bool told_short_ = false;  // it is, as far as the others know
@@ -146,17 +102,22 @@ void Trainer::Work::take_up(Duration patience, std::optional<std::uint64_t> own_
   const std::uint64_t step = peer_.snapshot().step;
   const bool nobody_went_on = peer_.newest_step() == step;
   const Values own = training_.state();
-  if (peer_.started_the_run() && nobody_went_on) return offer({step, own});
-  Result<RunState> downloaded = download(patience, own);
+  if (peer_.started_the_run() && nobody_went_on) return offer_own(step, own);
+  Result<RunState> downloaded = download(patience, attachments_.appended_to(own));
   const bool at_first = peer_.newest_step() == 0;  // the others may have begun meanwhile
   if (!downloaded) {
     const Standing late = own_step ? Standing::behind : Standing::newcomer;
     training_.load_state(own, own_step.value_or(step), at_first ? Standing::level : late);
-    if (at_first) offer({0, own});
+    if (at_first) offer_own(0, own);
     return;
   }
-  training_.take_up(*downloaded);
-  offer(*std::move(downloaded));
+  adopt(*std::move(downloaded));
+}
+
+void Trainer::Work::adopt(RunState downloaded) {
+  attachments_.load_from_end_of(downloaded.values);
+  training_.take_up(downloaded);
+  offer(std::move(downloaded));
 }
 
 // Whose download outlasts the run has a state of before its end, and the others have the last one.
@@ -190,18 +151,21 @@ Result<RunState> Trainer::Work::download_once(Duration patience, const Values& o
 
 // Its last batch outlasted the run. Where nobody is left who has more, it keeps what it has.
 void Trainer::Work::take_up_the_end() {
-  const Result<RunState> state = download(final_state_takes, training_.state());
+  const Result<RunState> state =
+      download(final_state_takes, attachments_.appended_to(training_.state()));
   if (!state || !training_.is_final(*state)) return;
-  training_.take_up(*state);
-  offer(*state);
+  adopt(*state);
 }
 
 // The run may have gone on without this peer: then what others have is worth more.
 void Trainer::Work::resume(const Checkpoint& checkpoint, const std::vector<float>& state,
                            Duration patience) {
+  if (attachments_.size() > 0) {
+    attachments_.load_from_end_of(checkpoint.find(attachments_section)->values);
+  }
   training_.load_state(state, checkpoint.step, Training::Standing::level);
   if (peer_.newest_step() > checkpoint.step) return take_up(patience, checkpoint.step);
-  offer({checkpoint.step, state});
+  offer_own(checkpoint.step, state);
 }
 
 Checkpoint Trainer::Work::checkpoint() {
@@ -212,6 +176,9 @@ Checkpoint Trainer::Work::checkpoint() {
   checkpoint.step = last > 0 ? std::min(training_.steps_begun(), last) : training_.steps_begun();
   checkpoint.local_steps = training_.local_steps();
   checkpoint.sections.push_back({state_section, training_.state()});
+  if (const auto attached = attachments_.read(); !attached.empty()) {
+    checkpoint.sections.push_back({attachments_section, {attached.begin(), attached.end()}});
+  }
   return checkpoint;
 }
 
@@ -302,11 +269,15 @@ void Trainer::Work::offer_settled(const StepReport& report) {
   if (is_behind_) return;
   if (!settled && training_.standing() != Training::Standing::level) return;
   const Time began = RealLoop::now();
-  offer({training_.steps_begun(), settled ? *std::move(settled) : training_.state()});
+  offer_own(training_.steps_begun(), settled ? *std::move(settled) : training_.state());
   const Time now = RealLoop::now();
   const auto elements = static_cast<double>(peer_.plan().elements);
   const Duration hashing = from_seconds(elements / elements_hashed_a_second);
   offer_again_ = now + offering_pause * (now - began + hashing);
+}
+
+void Trainer::Work::offer_own(std::uint64_t step, Values state) {
+  offer({step, attachments_.appended_to(std::move(state))});
 }
 
 // Who comes when the run is over takes what is offered then for its end.
@@ -351,14 +322,15 @@ Result<StepReport> Trainer::Work::finish() {
     if (settled->rounds.empty()) continue;  // what to average is chosen anew
     report = *std::move(settled);
   }
-  if (is_behind_) offer({training_.steps_begun(), training_.state()});
+  if (is_behind_) offer_own(training_.steps_begun(), training_.state());
   return report;
 }
 
 Result<Trainer> Trainer::begin(Peer& peer, TrainedModel model, Duration patience) {
-  if (auto problem = check_model(peer.plan(), model)) return *std::move(problem);
+  auto fitted = fit_to_plan(peer.plan(), std::move(model));
+  if (!fitted) return fitted.error();
   peer.publish_progress(0, 0);
-  auto work = std::make_unique<Work>(peer, std::move(model), peer.snapshot().step);
+  auto work = std::make_unique<Work>(peer, *std::move(fitted), peer.snapshot().step);
   const std::uint64_t step = peer.snapshot().step;
   work->take_up(patience, peer.started_the_run() ? std::optional(step) : std::nullopt);
   return Trainer(std::move(work));
@@ -367,14 +339,18 @@ Result<Trainer> Trainer::begin(Peer& peer, TrainedModel model, Duration patience
 Result<Trainer> Trainer::resume(Peer& peer, TrainedModel model, const Checkpoint& checkpoint,
                                 Duration patience) {
   const RunPlan& plan = peer.plan();
-  if (auto problem = check_model(plan, model)) return *std::move(problem);
+  auto fitted = fit_to_plan(plan, std::move(model));
+  if (!fitted) return fitted.error();
   const Checkpoint::Section* state = checkpoint.find(state_section);
   if (state && !all_finite(state->values)) {
     return Error(ErrorCode::bad_data,
                  "The checkpoint contains NaN or infinite values: resume from an older one.");
   }
+  const Checkpoint::Section* attached = checkpoint.find(attachments_section);
   const bool fits = state && state->values.size() == plan.elements &&
-                    checkpoint.plan.mode == plan.mode && checkpoint.plan.model == plan.model;
+                    (attached ? attached->values.size() : 0) == plan.attachments &&
+                    checkpoint.plan.layout == plan.layout && checkpoint.plan.mode == plan.mode &&
+                    checkpoint.plan.model == plan.model;
   if (!fits) {
     return Error(ErrorCode::incompatible,
                  "The checkpoint (model '" + checkpoint.plan.model +
@@ -387,7 +363,7 @@ Result<Trainer> Trainer::resume(Peer& peer, TrainedModel model, const Checkpoint
                      ", but the run starts earlier: pass that step to Peer::start_run().");
   }
   peer.publish_progress(0, 0);
-  auto work = std::make_unique<Work>(peer, std::move(model), peer.snapshot().step);
+  auto work = std::make_unique<Work>(peer, *std::move(fitted), peer.snapshot().step);
   work->resume(checkpoint, state->values, patience);
   return Trainer(std::move(work));
 }
@@ -413,6 +389,7 @@ double Trainer::passed() const { return work_->passed(); }
 std::uint64_t Trainer::steps_begun() const { return work_->training().steps_begun(); }
 std::uint64_t Trainer::local_steps() const { return work_->training().local_steps(); }
 std::uint64_t Trainer::local_steps_given() const { return work_->training().local_steps_given(); }
+std::vector<std::string> Trainer::take_warnings() { return work_->take_warnings(); }
 std::uint64_t Trainer::dropped() const { return work_->training().dropped(); }
 
 }  // namespace moshpit

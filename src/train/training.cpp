@@ -418,7 +418,8 @@ void Training::take_gradients(const StepOutcome& outcome) {
 void Training::take_up(const RunState& downloaded) {
   const bool at_first = std::max(steps_begun_, downloaded.step) == 0;
   const bool level = plan_.mode == TrainingMode::moshpit_sgd || at_first;
-  load_state(downloaded.values, downloaded.step, level ? Standing::level : Standing::behind);
+  load_state(std::span(downloaded.values).first(plan_.elements), downloaded.step,
+             level ? Standing::level : Standing::behind);
 }
 
 void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing) {

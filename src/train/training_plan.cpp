@@ -23,6 +23,8 @@ RunPlan plan_for(const TrainedModel& model, TrainingMode mode) {
       parameters + model.statistics.size() + (outer ? parameters : model.optimizer_state.size());
   if (mode != TrainingMode::moshpit_sgd) plan.changes = parameters;
   plan.frozen = model.frozen;
+  plan.layout = model.layout;
+  plan.attachments = model.attachments.size();
   // Gradients of old parameters are worth less, and an outer step wants all the work of its period.
   if (mode != TrainingMode::moshpit_sgd) plan.overlap = 0;
   return plan;

@@ -53,9 +53,9 @@ Donor::Donor(Network& network, Directory& directory, DirectoryKey key)
 
 Donor::~Donor() { network_.stop_serving(Protocol::train); }
 
-std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state) {
+std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state, double work) {
   const Digest name = name_of_state(step, state.elements(), state.digests());
-  const StateOffer offer{step, state.elements(), name};
+  const StateOffer offer{step, state.elements(), name, work};
   const auto same = std::ranges::find(states_, offer, &State::offer);
   if (same != states_.end()) let_go_of(same);
   states_.push_back(State{offer, std::move(state)});

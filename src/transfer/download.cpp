@@ -352,7 +352,7 @@ bool Download::was_dropped(const PeerId& id) const {
 RunState Download::take() {
   MOSHPIT_ASSERT(complete() && !here_.empty());
   here_.clear();
-  return {choice_->state.step, std::exchange(content_, {}).values()};
+  return {choice_->state.step, std::exchange(content_, {}).values(), choice_->state.work};
 }
 
 // Bytes a second.

@@ -7,11 +7,15 @@
 #include <vector>
 
 #include "base/address.hpp"
+#include "base/bytes.hpp"
 #include "moshpit/ids.hpp"
 #include "moshpit/report.hpp"
 #include "moshpit/time.hpp"
 
 namespace moshpit {
+
+// The notes of the largest group fit into one message.
+inline constexpr std::size_t member_note_limit = 512;
 
 struct Group {
   RoundId id;  // hash(run, group key, t, leader, nonce, ordered member list)
@@ -26,6 +30,8 @@ struct Group {
   // leader knows.
   std::uint64_t content = 0;
   std::size_t self = 0;  // this peer's index; not on the wire
+  // What each member tells the others about its contribution. None if all of them are empty.
+  std::vector<Bytes> notes{};
 
   std::size_t size() const { return members.size(); }
 };

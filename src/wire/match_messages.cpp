@@ -62,6 +62,7 @@ void put(const Assembled& assembled, wire::MatchNote& out) {
   for (const std::uint64_t bandwidth : assembled.group.bandwidths)
     message.add_bandwidths(bandwidth);
   message.set_content(assembled.group.content);
+  for (const Bytes& note : assembled.group.notes) message.add_notes(std::string(as_text(note)));
 }
 
 void put(const Withdrawal& withdrawal, wire::MatchNote& out) {
@@ -98,8 +99,10 @@ std::optional<std::vector<Contact>> members_from_wire(const wire::Assembled& mes
 
 std::optional<MatchNote> take(const wire::Assembled& message) {
   const auto size = static_cast<std::size_t>(message.members_size());
-  const bool sizes_match = message.digits_size() == message.members_size() &&
-                           message.bandwidths_size() == message.members_size();
+  const bool sizes_match =
+      message.digits_size() == message.members_size() &&
+      message.bandwidths_size() == message.members_size() &&
+      (message.notes().empty() || message.notes_size() == message.members_size());
   if (size < 2 || size > group_size_limit || !sizes_match) return std::nullopt;
   const auto id = id_from_wire<RoundId>(message.round());
   const auto key = id_from_wire<DirectoryKey>(message.key());
@@ -113,6 +116,10 @@ std::optional<MatchNote> take(const wire::Assembled& message) {
   const auto& bandwidths = message.bandwidths();
   assembled.group.bandwidths.assign(bandwidths.begin(), bandwidths.end());
   assembled.group.content = message.content();
+  for (const std::string& note : message.notes()) {
+    if (note.size() > member_note_limit) return std::nullopt;
+    assembled.group.notes.push_back(to_bytes(note));
+  }
   return assembled;
 }
 
@@ -177,6 +184,7 @@ RoundId round_id(const RunId& run, const DirectoryKey& key, const PeerId& leader
   }
   for (const std::uint64_t bandwidth : group.bandwidths) hasher.add(bandwidth);
   hasher.add(group.content);
+  for (const Bytes& note : group.notes) hasher.add(std::uint64_t{note.size()}).add(ByteView(note));
   return RoundId{hasher.digest()};
 }
 
@@ -200,6 +208,7 @@ Bytes encode(const MatchQuestion& question) {
   message.set_bandwidth(question.bandwidth);
   for (const PeerId& peer : question.apart) message.add_apart(to_wire(peer));
   message.set_content(question.content);
+  message.set_note(std::string(as_text(question.note)));
   return serialise(message);
 }
 
@@ -226,14 +235,15 @@ std::optional<MatchQuestion> decode_match_question(ByteView bytes) {
   const auto time = time_from_wire(message.time());
   if (!key || !time || message.kind() < 1 || message.kind() > 2) return std::nullopt;
   auto apart = ids_from_wire(message.apart());
-  if (!apart) return std::nullopt;
+  if (!apart || message.note().size() > member_note_limit) return std::nullopt;
   return MatchQuestion{static_cast<MatchQuestion::Kind>(message.kind()),
                        *key,
                        *time,
                        message.number(),
                        message.bandwidth(),
                        *std::move(apart),
-                       message.content()};
+                       message.content(),
+                       to_bytes(message.note())};
 }
 
 std::optional<MatchAnswer> decode_match_answer(ByteView bytes) {

@@ -33,6 +33,7 @@ struct MatchQuestion {
   // that accepts no connections, and so must they.
   std::vector<PeerId> apart{};
   std::uint64_t content = 0;  // a checksum of the asker's vector; 0: it has none
+  Bytes note{};               // for Group::notes
 
   bool operator==(const MatchQuestion&) const = default;
 };

@@ -25,6 +25,11 @@ std::optional<Error> problem_with_words(const RunPlan& plan) {
     return impossible("The run's settings must be at most " + std::to_string(settings_limit) +
                       " printable ASCII characters or newlines.");
   }
+  if (plan.layout.size() > layout_limit) {
+    return impossible("The names and shapes of the model's tensors take " +
+                      std::to_string(plan.layout.size()) + " bytes, but a plan holds at most " +
+                      std::to_string(layout_limit) + ": set the plan's layout to an empty string.");
+  }
   return std::nullopt;
 }
 
@@ -43,6 +48,10 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
   }
   if (!(plan.slow_momentum >= 0 && plan.slow_momentum < 1)) {
     return impossible("The slow momentum (SlowMo) must be at least 0 and less than 1.");
+  }
+  if (!(plan.outlier_factor == 0 || (plan.outlier_factor > 1 && plan.outlier_factor <= 1e30))) {
+    return impossible(
+        "The outlier factor must be greater than 1 and at most 1e30, or 0 to turn the check off.");
   }
   const bool has_batch = plan.target_batch > 0 && std::isfinite(plan.target_batch);
   if (plan.mode == TrainingMode::collective && !has_batch) {
@@ -65,11 +74,12 @@ std::optional<Error> problem_with(const RunPlan& plan) {
     return impossible(
         "A run needs a vector of at least 1 element and a period of at least 1 step.");
   }
-  if (plan.elements > state_elements_limit) {
+  if (plan.elements > state_elements_limit ||
+      plan.attachments > state_elements_limit - plan.elements) {
     return impossible("The state (parameters, buffers and optimizer state) can have at most " +
                       std::to_string(state_elements_limit) +
                       " values, so that late peers can download it; this one has " +
-                      std::to_string(plan.elements) + ".");
+                      std::to_string(plan.elements + plan.attachments) + ".");
   }
   if (auto problem = problem_with_words(plan)) return problem;
   if (auto problem = problem_with_training(plan)) return problem;

@@ -44,14 +44,16 @@ void write(const StateOffer& offer, wire::StateOffer& message) {
   message.set_step(offer.step);
   message.set_elements(offer.elements);
   message.set_state(to_wire(offer.state));
+  message.set_work(offer.work);
 }
 
 std::optional<StateOffer> offer_from_wire(const wire::StateOffer& message) {
   const auto state = digest_from_wire(message.state());
   const bool sound = message.step() <= step_limit && message.elements() > 0 &&
-                     message.elements() <= state_elements_limit;
+                     message.elements() <= state_elements_limit && message.work() >= 0 &&
+                     std::isfinite(message.work());
   if (!state || !sound) return std::nullopt;
-  return StateOffer{message.step(), message.elements(), *state};
+  return StateOffer{message.step(), message.elements(), *state, message.work()};
 }
 
 std::optional<PastLoss> loss_from_wire(const wire::PastLoss& message) {
@@ -136,6 +138,9 @@ Bytes encode(const PlanAnswer& answer) {
   message.set_state_every(answer.plan.state_every);
   message.set_outer_rate(answer.plan.outer_rate);
   message.set_outer_momentum(answer.plan.outer_momentum);
+  message.set_layout(answer.plan.layout);
+  message.set_attachments(answer.plan.attachments);
+  message.set_outlier_factor(answer.plan.outlier_factor);
   message.set_clock(answer.clock);
   for (const Shape& shape : answer.shapes) to_wire(shape, *message.add_shapes());
   return serialise(message);
@@ -177,6 +182,9 @@ std::optional<PlanAnswer> decode_plan_answer(ByteView bytes) {
   answer.plan.state_every = message.state_every();
   answer.plan.outer_rate = message.outer_rate();
   answer.plan.outer_momentum = message.outer_momentum();
+  answer.plan.layout = message.layout();
+  answer.plan.attachments = message.attachments();
+  if (message.has_outlier_factor()) answer.plan.outlier_factor = message.outlier_factor();
   if (problem_with(answer.plan)) return std::nullopt;
   for (const wire::Shape& field : message.shapes()) {
     auto shape = shape_from_wire(field);

@@ -21,7 +21,8 @@ namespace moshpit {
 struct StateOffer {
   std::uint64_t step = 0;
   std::uint64_t elements = 0;  // 1 to state_elements_limit
-  Digest state{};  // SHA-256 of step, elements and the digests of the pieces: it names the state
+  Digest state{};   // SHA-256 of step, elements and the digests of the pieces: it names the state
+  double work = 0;  // the samples that it was trained on
 
   bool operator==(const StateOffer&) const = default;
 };

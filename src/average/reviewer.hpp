@@ -1,0 +1,23 @@
+// Reviewer: lets the layer above decide what this peer's contribution weighs in each round of a
+// step, from notes that the members of the group exchange when it forms. One thread: the loop's.
+#pragma once
+
+#include "base/bytes.hpp"
+#include "moshpit/grid.hpp"
+#include "moshpit/report.hpp"
+#include "reduce/weighted_vector.hpp"
+#include "wire/group.hpp"
+
+namespace moshpit {
+
+class Reviewer {
+ public:
+  virtual ~Reviewer() = default;
+  // What to tell the next group: at most member_note_limit bytes.
+  virtual Bytes note() const = 0;
+  // Called before the all-reduce, and may change the vector. `group` is null if nobody came.
+  virtual void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) = 0;
+  virtual void round_ended(const RoundReport& report) = 0;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,108 @@
+#include "train/model_check.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace moshpit {
+namespace {
+
+// Of the line that contains this offset.
+std::string quoted_line(std::string_view text, std::size_t offset) {
+  const std::size_t begin = text.substr(0, offset).rfind('\n') + 1;  // npos + 1 is 0
+  const std::string_view line = text.substr(begin, text.find('\n', begin) - begin);
+  return line.empty() ? "nothing" : fmt::format("'{}'", line);
+}
+
+std::optional<Error> check_layout(const RunPlan& plan, const TrainedModel& model) {
+  if (plan.layout.empty() || model.layout.empty()) return std::nullopt;
+  const std::string theirs = plan.layout + '\n';
+  const std::string ours = model.layout + '\n';
+  if (theirs == ours) return std::nullopt;
+  const auto same =
+      static_cast<std::size_t>(std::ranges::mismatch(theirs, ours).in1 - theirs.begin());
+  return Error(ErrorCode::incompatible,
+               fmt::format("This model has {} where the run's has {}: use the same model and "
+                           "optimizer as the run's first peer.",
+                           quoted_line(ours, same), quoted_line(theirs, same)));
+}
+
+std::optional<Error> check_attachments(const RunPlan& plan, const TrainedModel& model) {
+  if (model.attachments.size() == plan.attachments) return std::nullopt;
+  return Error(ErrorCode::incompatible,
+               fmt::format("This model has {} values that are not averaged (attachments), but the "
+                           "run's has {}: use the same model as the run's first peer.",
+                           model.attachments.size(), plan.attachments));
+}
+
+std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model) {
+  if (!model.optimizer_step) {
+    return Error(ErrorCode::invalid_argument,
+                 "The model has no optimizer: set TrainedModel::optimizer_step.");
+  }
+  if (model.gradients.size() != model.parameters.size()) {
+    return Error(ErrorCode::invalid_argument,
+                 "This model has " + std::to_string(model.parameters.size()) + " parameters and " +
+                     std::to_string(model.gradients.size()) +
+                     " gradients: the two counts must be equal.");
+  }
+  const bool nothing_but_states = plan.mode == TrainingMode::moshpit_sgd;
+  const Codec codec = nothing_but_states ? plan.codec : plan.state_codec;
+  const bool keeps_range = codec == Codec::fp32 || codec == Codec::bf16;
+  const bool travels = plan.mode != TrainingMode::outer && !model.optimizer_state.empty();
+  if (model.divides_by_state && travels && !keeps_range) {
+    return Error(ErrorCode::incompatible,
+                 "The optimizer's second moments (as in Adam) underflow to zero in " +
+                     std::string(name_of(codec)) + ": start the run with the codec fp32 or bf16.");
+  }
+  if (plan.mode == TrainingMode::collective && !model.own_memory.empty()) {
+    return Error(ErrorCode::incompatible,
+                 "In collective mode all peers make the same optimizer step, so the optimizer "
+                 "state cannot stay local: average it too, or choose another mode.");
+  }
+  if (codec == Codec::int8 && !model.statistics.empty()) {
+    return Error(ErrorCode::incompatible,
+                 "int8 rounds small running variances in the model's buffers (BatchNorm) to zero: "
+                 "start the run with another codec for the state.");
+  }
+  const std::uint64_t length = plan_for(model, plan.mode).elements;
+  if (length != plan.elements) {
+    return Error(ErrorCode::incompatible,
+                 "This model's state has " + std::to_string(length) +
+                     " values, but the run's has " + std::to_string(plan.elements) +
+                     ": use the same model and optimizer as the run's first peer.");
+  }
+  if (plan.frozen != 0 && plan.frozen != model.frozen) {
+    return Error(
+        ErrorCode::incompatible,
+        "The frozen weights or the optimizer differ from the run's: load the same pretrained "
+        "weights in the same precision, freeze the same layers and use the same optimizer. To "
+        "allow differences, start the run with a plan whose `frozen` is 0.");
+  }
+  if (nothing_but_states || plan.changes == model.parameters.size()) return std::nullopt;
+  return Error(ErrorCode::incompatible,
+               "This model has " + std::to_string(model.parameters.size()) +
+                   " parameters, but the run averages updates of length " +
+                   std::to_string(plan.changes) +
+                   ": start the run with the plan that plan_for() returns for this model.");
+}
+
+}  // namespace
+
+Result<TrainedModel> fit_to_plan(const RunPlan& plan, TrainedModel model) {
+  if (model.arranged_as && model.layout != plan.layout) {
+    Result<TrainedModel> arranged = model.arranged_as(plan.layout);
+    if (!arranged) return arranged;
+    model = *std::move(arranged);
+  }
+  if (plan.attachments == 0) model.attachments = {};
+  for (const auto check : {check_layout, check_model, check_attachments}) {
+    if (auto problem = check(plan, model)) return *std::move(problem);
+  }
+  return model;
+}
+
+}  // namespace moshpit
