@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+"""The JSON events and the live page keep the keys, types and routes of 0.1.0.
+
+  json_test.py PATH_OF_MOSHPIT [unittest arguments]
+"""
+
+import json
+import sys
+import time
+import urllib.error
+import urllib.request
+
+import support
+
+EXPECTED = support.expected("json")
+SMALL = ("--data", "data", "--listen", "127.0.0.1:0")
+TYPES = {str: "string", bool: "boolean", int: "number", float: "number", type(None): "null",
+         dict: "object", list: "array"}
+
+
+def shape_of(value, path=""):
+    """Returns the type at each path, as {".members[].peer": "string"}."""
+    shape = {path: TYPES[type(value)]} if path else {}
+    if isinstance(value, dict):
+        for key, member in value.items():
+            shape |= shape_of(member, f"{path}.{key}")
+    elif isinstance(value, list) and value:
+        shape |= shape_of(value[0], f"{path}[]")
+    return shape
+
+
+def get(url):
+    without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with without_proxy.open(url, timeout=support.TIMEOUT) as response:
+        return response.headers.get_content_type(), response.read()
+
+
+class Json(support.Test):
+    def assert_shape(self, name, value):
+        """New keys are allowed. The recorded type "any" is of a value that may be null."""
+        found = shape_of(value)
+        for path, kind in EXPECTED["shapes"][name].items():
+            self.assertIn(path, found, name)
+            self.assertIn(kind, (found[path], "any"), name + path)
+
+    def assert_event(self, event):
+        self.assert_shape(event["event"], event)
+        return event
+
+    def wait_until(self, condition):
+        deadline = time.monotonic() + support.TIMEOUT
+        while not (result := condition()):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.1)
+        return result
+
+    def test_a_run_from_start_to_end(self):
+        output = self.output("run", *SMALL, "--steps", "32", "--checkpoints", "new", "--json")
+        for kind in ("member", "step", "progress", "checkpoint", "finished"):
+            self.assert_event(support.last(kind, output))
+        output = self.output("run", *SMALL, "--resume", "new", "--json")
+        self.assert_event(support.last("over", output))
+
+    def test_failures(self):
+        done = self.call("run", *SMALL, "--steps", "64", "--rate", "1e38", "--json")
+        self.assertEqual(done.returncode, 1)
+        for kind in ("diverged", "error"):
+            self.assert_event(support.last(kind, done.stdout))
+
+    def test_short_commands(self):
+        self.assert_event(support.last("id", self.output("id", "--json")))
+        self.assert_event(support.last("setting", self.output("config", "show", "--json")))
+        output = self.output("simulate", "mixing", "--peers", "8", "--groups", "2", "--json")
+        self.assert_shape("simulate mixing", support.events(output)[-1])
+
+    def test_the_routes_of_the_page(self):
+        process = self.start("run", *SMALL, "--wait-for", "2", "--page", "127.0.0.1:0")
+        url = self.assert_event(process.next("page"))["url"].rstrip("/")
+        for route, wanted in EXPECTED["routes"].items():
+            with self.subTest(route):
+                kind, body = get(url + route)
+                self.assertEqual(kind, wanted)
+                self.assertTrue(body)
+        with self.assertRaises(urllib.error.HTTPError) as raised:
+            get(url + "/no-such-route")
+        raised.exception.close()
+
+    def test_a_run_of_two_peers(self):
+        command = ("run", *SMALL, "--grid", "2", "--steps", "1000000000", "--effort", "0.05",
+                   "--identity", "peer.key")
+        first = self.start(*command)
+        invite = first.next("member")["invite"]
+        url = self.start("watch", invite, "--page", "127.0.0.1:0").next("page")["url"]
+        second = self.start("join", invite, *SMALL, "--effort", "0.05")
+        self.assert_event(second.next("round", outcome="averaged"))
+        self.assert_event(support.last("status", self.output("status", invite, "--json")))
+
+        def page_with_history():
+            run = json.loads(get(url + "run.json")[1])
+            return run if run["members"] and run["moments"] and run["events"] else None
+
+        self.assert_shape("run.json", self.wait_until(page_with_history))
+        self.wait_until((self.folder / "peer.key.peers").exists)
+        first.kill()
+        self.assert_event(self.start(*command).next("comeback"))
+
+
+if __name__ == "__main__":
+    support.main(sys.argv)

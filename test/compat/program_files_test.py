@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+"""The program opens the files that 0.1.0 wrote.
+
+  program_files_test.py PATH_OF_MOSHPIT [unittest arguments]
+"""
+
+import struct
+import sys
+import time
+
+import support
+
+EXPECTED = support.expected("program")
+LOCAL = ("--listen", "127.0.0.1:0")
+
+
+def floats_in(file):
+    return [value for (value,) in struct.iter_unpack("<f", file.read_bytes())]
+
+
+def flat(tensors):
+    """The expected tensors are listed in the order of a --save file."""
+    return [value for values in tensors.values() for value in values]
+
+
+class Checkpoints(support.Test):
+    def resume(self, mode, *words):
+        return self.output("run", "--resume", f"program/{mode}", "--data", "data", "--save",
+                           "new.fp32", "--json", *LOCAL, *words)
+
+    def test_a_finished_run_gives_its_step_and_its_save_file(self):
+        for mode in support.MODES:
+            with self.subTest(mode):
+                wanted = EXPECTED["checkpoints"][mode]
+                new = self.folder / "new.fp32"
+                new.unlink(missing_ok=True)
+                over = support.last("over", self.resume(mode))
+                self.assertEqual(over["step"], wanted["step"])
+                self.assertEqual(over["steps"], wanted["plan"]["steps"])
+                self.assertEqual(floats_in(new), flat(wanted["parameters"]))
+                self.assertEqual(new.read_bytes(),
+                                 (self.folder / "program" / f"{mode}.fp32").read_bytes())
+
+    def test_training_continues_from_the_parameters_and_the_momentum(self):
+        """A batch is the whole data set, so the result depends on the checkpoint alone.
+
+        The run continues for one period only, because longer runs do not repeat exactly.
+        """
+        for mode in support.MODES:
+            with self.subTest(mode):
+                wanted = EXPECTED["checkpoints"][mode]
+                output = self.resume(mode, *wanted["continued"]["words"].split())
+                self.assertEqual(support.last("member", output)["step"], wanted["step"])
+                self.assertGreater(support.last("finished", output)["local_steps"], 0)
+                self.assert_close(floats_in(self.folder / "new.fp32"),
+                                  flat(wanted["continued"]["parameters"]))
+
+
+class Identity(support.Test):
+    def test_the_key_gives_the_same_id_and_is_not_replaced(self):
+        key = self.folder / "peer.key"
+        before = key.read_bytes()
+        shown = support.last("id", self.output("id", "--identity", "peer.key", "--json"))
+        self.assertEqual(shown["peer"], EXPECTED["peer"])
+        member = self.start("run", "--data", "data", "--identity", "peer.key", *LOCAL)
+        self.assertEqual(member.next("member")["peer"], EXPECTED["peer"])
+        self.assertEqual(key.read_bytes(), before)
+
+
+class Addresses(support.Test):
+    """The run of these files is gone, so a test sees which addresses the program dials."""
+
+    def setUp(self):
+        super().setUp()
+        self.invite = (self.folder / "invite").read_text().strip()
+        self.in_invite = self.stand_in(EXPECTED["address_in_invite"])
+        self.in_peers_file = self.stand_in(EXPECTED["address_in_peers_files"])
+
+    def assert_dials(self, stand_in, *words):
+        stand_in.dialled.clear()
+        process = self.start(*words)
+        deadline = time.monotonic() + support.TIMEOUT
+        while not stand_in.dialled.wait(0.05) and process.is_quiet():
+            self.assertLess(time.monotonic(), deadline)
+        process.kill()
+        self.assertTrue(stand_in.dialled.is_set(), f"{words} did not dial the stored address")
+
+    def test_the_invite_leads_to_its_address(self):
+        self.assert_dials(self.in_invite, "join", self.invite, "--data", "data", *LOCAL)
+        self.assertFalse(self.in_peers_file.dialled.is_set())
+
+    def test_join_dials_the_peers_file_of_the_same_run(self):
+        self.assert_dials(self.in_peers_file, "join", self.invite, "--data", "data", "--identity",
+                          "toml.key", *LOCAL)
+
+    # A peers file holds a digest of the run's options: of their names, values and order.
+    def test_the_same_toml_file_looks_for_its_run(self):
+        self.assert_dials(self.in_peers_file, *EXPECTED["peers_files"]["toml.key"].split(), *LOCAL)
+
+    def test_the_same_flags_look_for_their_run(self):
+        self.assert_dials(self.in_peers_file, *EXPECTED["peers_files"]["flags.key"].split(), *LOCAL)
+
+    def test_other_options_start_another_run(self):
+        self.start("run", "RUN.toml", "--rate", "0.5", *LOCAL).next("member")
+        self.assertFalse(self.in_peers_file.dialled.is_set())
+
+
+if __name__ == "__main__":
+    support.main(sys.argv)

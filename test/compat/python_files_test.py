@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""The Python package opens the files that 0.1.0 wrote. These tests need no PyTorch.
+
+  PYTHONPATH=build/release/python python_files_test.py PATH_OF_MOSHPIT [unittest arguments]
+"""
+
+import sys
+
+import moshpit
+import numpy as np
+import support
+from numpy_model import Point
+
+EXPECTED = support.expected("numpy")
+PROGRAM = support.expected("program")
+
+
+class Test(support.Test):
+    def load(self, folder, wanted):
+        checkpoint = moshpit.load_newest_checkpoint(self.folder / folder)
+        self.assertEqual(checkpoint.step, wanted["step"])
+        self.assertEqual(checkpoint.local_steps, wanted["local_steps"])
+        self.assert_fields(checkpoint.plan, wanted["plan"])
+        return checkpoint
+
+    def resume(self, checkpoint, model):
+        peer = moshpit.Peer.start_run(checkpoint.plan, steps_begun=checkpoint.step)
+        self.addCleanup(peer.leave)
+        return moshpit.Trainer(peer, model, checkpoint=checkpoint)
+
+
+class Checkpoints(Test):
+    def test_each_mode_resumes_and_continues(self):
+        """Only further training shows the momentum of the outer optimizer."""
+        for mode in support.MODES:
+            with self.subTest(mode):
+                wanted = EXPECTED[mode]
+                model = Point()
+                trainer = self.resume(self.load(f"numpy/{mode}", wanted), model)
+                self.assertEqual(trainer.steps_begun(), wanted["step"])
+                self.assertEqual(model.values(), wanted["values"])
+                model.train(trainer, wanted["continued"]["batches"])
+                self.assert_close(model.parameters.tolist(), wanted["continued"]["parameters"])
+
+    def test_checkpoints_of_the_program(self):
+        for mode in support.MODES:
+            with self.subTest(mode):
+                wanted = PROGRAM["checkpoints"][mode]
+                parameters = sum(wanted["parameters"].values(), [])
+                model = Point()
+                model.parameters, model.gradients = np.zeros((2, len(parameters)), np.float32)
+                model.statistics = np.zeros(0, np.float32)
+                model.optimizer_state = np.zeros(len(wanted["optimizer_state"]), np.float32)
+                self.resume(self.load(f"program/{mode}", wanted), model)
+                self.assertEqual(model.parameters.tolist(), parameters)
+                self.assertEqual(model.optimizer_state.tolist(), wanted["optimizer_state"])
+
+    def test_the_toml_file_starts_a_run_with_the_same_plan(self):
+        wanted = PROGRAM["run_of_toml"]
+        self.output(*wanted["words"].split())
+        plan = moshpit.load_newest_checkpoint(self.folder / "checkpoints").plan
+        fields = dict(wanted["plan"])
+        settings = fields.pop("settings")  # A newer version may add lines.
+        self.assertLessEqual(set(settings.splitlines()), set(plan.settings.splitlines()))
+        self.assert_fields(plan, fields)
+
+
+class Peers(Test):
+    def test_the_identity_file(self):
+        peer = moshpit.Peer.start_run(moshpit.RunPlan(elements=1),
+                                      identity=self.folder / "peer.key")
+        self.addCleanup(peer.leave)
+        self.assertEqual(peer.id, PROGRAM["peer"])
+
+    def test_the_invite_leads_to_its_address(self):
+        stand_in = self.stand_in(PROGRAM["address_in_invite"])
+        with self.assertRaises(moshpit.Error) as raised:
+            moshpit.Peer.join_run((self.folder / "invite").read_text().strip())
+        self.assertIn(raised.exception.code, ("unreachable", "refused"))
+        self.assertTrue(stand_in.dialled.is_set())
+
+    def test_the_shared_folder_continues_its_run_to_the_end(self):
+        wanted = EXPECTED["shared-folder"]
+        stand_in = self.stand_in(wanted["address"])
+        folder = moshpit.SharedFolder(self.folder / "shared-folder", refresh=0.1)
+        model = Point()
+        peer, checkpoint = folder.take_part(moshpit.plan_for(model), listen="127.0.0.1:0")
+        self.addCleanup(peer.leave)
+        self.assertTrue(stand_in.dialled.is_set(), "it must look for the folder's run first")
+        self.assert_fields(peer.plan, wanted["plan"])
+        self.assertEqual(checkpoint.step, wanted["step"])
+        trainer = moshpit.Trainer(peer, model, checkpoint=checkpoint)
+        self.assertEqual(model.values(), wanted["values"])
+        while not trainer.finished():
+            model.train(trainer, 1)
+        folder.finish(trainer)
+        newest = moshpit.load_newest_checkpoint(folder.folder)
+        self.assertEqual(newest.step, wanted["plan"]["steps"])
+
+
+if __name__ == "__main__":
+    support.main(sys.argv)

@@ -1,0 +1,68 @@
+"""The modules and optimizers of the checkpoints in files/torch/."""
+
+import moshpit
+
+# isort: split
+import torch
+
+BATCH = 8
+
+
+def numbers(*shape):
+    """Returns values that do not depend on the random generator of a PyTorch version."""
+    count = torch.Size(shape).numel()
+    return ((torch.arange(count) * 7 % 11 - 5) / 8).reshape(shape)
+
+
+class Buffers(torch.nn.Module):
+    """Has each kind of tensor that 0.1.0 either puts into a checkpoint or leaves out of it."""
+
+    def __init__(self):
+        super().__init__()
+        self.register_buffer("scale", torch.ones(3), persistent=False)
+        self.register_buffer("mask", torch.tensor([0, -torch.inf]))
+        self.register_buffer("order", torch.tensor([1, 0]))
+        self.frozen = torch.nn.Parameter(numbers(3, 3), requires_grad=False)
+        self.first = torch.nn.Linear(3, 4)
+        self.norm = torch.nn.BatchNorm1d(4)
+        self.last = torch.nn.Linear(4, 2)
+        self.counting_norm = torch.nn.BatchNorm1d(2, momentum=None)
+
+    def forward(self, inputs):
+        self.scale += numbers(3) / 16
+        hidden = self.norm(self.first(inputs @ self.frozen * self.scale).tanh())
+        return self.counting_norm(self.last(hidden).tanh())
+
+
+def build(name):
+    """Returns the untrained TorchModel for the checkpoint in this folder."""
+    if name == "buffers":
+        module = Buffers()
+        # The optimizer's order differs from the module's.
+        groups = [{"params": [*module.counting_norm.parameters(), *module.last.parameters()]},
+                  {"params": [*module.first.parameters(), *module.norm.parameters()]}]
+        return moshpit.TorchModel(module, torch.optim.AdamW(groups, lr=0.01, amsgrad=True))
+    module = torch.nn.Sequential(torch.nn.Linear(3, 4), torch.nn.Tanh(), torch.nn.Linear(4, 2))
+    if name == "sgd":
+        return moshpit.TorchModel(module, torch.optim.SGD(module.parameters(), 0.1, momentum=0.9))
+    optimizer = torch.optim.Adam(module.parameters(), lr=0.01)
+    if name == "own-moments":
+        return moshpit.TorchModel(module, optimizer, average_moments=False)
+    return moshpit.TorchModel(module, optimizer)
+
+
+def backward(trained):
+    trained.optimizer.zero_grad()
+    loss = (trained.module(numbers(BATCH, 3)) - numbers(BATCH, 2)).square().mean()
+    loss.backward()
+    return loss.item()
+
+
+def values_of(trained):
+    """Returns every tensor of the module and of the optimizer by name, as a flat list."""
+    tensors = dict(trained.module.named_parameters())
+    for name, parameter in trained.module.named_parameters():
+        for key, value in trained.optimizer.state.get(parameter, {}).items():
+            tensors[f"{name}:{key}"] = value
+    tensors.update(trained.module.named_buffers())
+    return {name: tensor.flatten().tolist() for name, tensor in tensors.items()}
