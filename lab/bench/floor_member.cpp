@@ -4,9 +4,9 @@
 // receives, both blocking.
 #include <array>
 #include <cerrno>
+#include <linux/tcp.h>
 #include <memory>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <system_error>
 #include <thread>
