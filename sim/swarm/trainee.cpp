@@ -26,7 +26,7 @@ Trainee::Trainee(Host& host, TraineeOptions options, Study& study)
 Task<> Trainee::live() {
   co_await join();
   if (!joined_) co_return;
-  if (options_.place) co_await begin_.wait();  // no deadline: training begins when all have come
+  if (is_founding()) co_await begin_.wait();  // no deadline: training begins when all have come
   tasks_.spawn(participant_.follow_progress());
   training_.emplace(options_.plan, study_.trained(), participant_.averager().steps_begun(),
                     Training::Standing::level, loop_.now());
@@ -51,7 +51,7 @@ Task<> Trainee::join() {
 }
 
 Task<> Trainee::take_up() {
-  if (options_.place) {
+  if (is_founding()) {
     participant_.offer_state(0, HashedState(training_->state()));
     co_return;
   }
@@ -71,6 +71,8 @@ void Trainee::take_up_from(const Result<RunState>& state) {
 
 Task<> Trainee::train() {
   while (!training_->is_over(run()) && !study_.is_over()) {
+    const Duration pause = study_.pause();
+    if (pause > Duration{0}) co_await loop_.sleep_for(pause);
     const double samples = co_await compute_batch();
     add_batch(samples);
     co_await settle_where_it_must();
@@ -104,6 +106,7 @@ void Trainee::go_on_within_batch() {
 
 void Trainee::add_batch(double samples) {
   training_->add_batch(samples);
+  study_.batch_added();
   speed_.worked(samples, study_.takes());
   participant_.note_work(training_->fresh_samples(), speed_.samples_per_second());
 }

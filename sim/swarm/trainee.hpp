@@ -28,6 +28,9 @@ class Study {
   virtual int parts() { return 1; }
   // That a batch takes on this device.
   virtual Duration takes() = 0;
+  // An interruption before the next batch that the others are not told of.
+  virtual Duration pause() { return Duration{0}; }
+  virtual void batch_added() {}
   // It has been trained enough: the peer stops between two batches, whatever the run's plan says.
   virtual bool is_over() { return false; }
   // A step of the run is given all work done so far.
@@ -44,6 +47,7 @@ struct TraineeOptions {
   std::vector<Address> entrance;  // empty: this peer founds the run
   // Of those that begin together. Whoever has none comes later, and downloads the others' state.
   std::optional<std::uint64_t> place;
+  bool begins_with_the_run = false;  // although it has no place, and claims one
 };
 
 class Trainee {
@@ -56,9 +60,11 @@ class Trainee {
   bool trains() const { return training_.has_value(); }
   // Requires: trains().
   const Training& training() const { return *training_; }
+  std::vector<float> state() { return training_->state(); }
   Participant& participant() { return participant_; }
 
  private:
+  bool is_founding() const { return options_.place || options_.begins_with_the_run; }
   Task<> live();
   Task<> join();
   Task<> take_up();

@@ -63,6 +63,8 @@ class Training {
   // The others are through with them, and this peer would make its own alone: it is to take_up()
   // what they ended with, if anybody still gives that.
   bool missed_the_closing(const Run& run) const;
+  // Whether this peer has what the run ended with. Requires: is_closed().
+  bool has_final_state() const { return standing() != Standing::newcomer; }
   // Whether the state is of one of those steps.
   bool is_final(const RunState& state) const { return state.step > plan_.steps; }
 

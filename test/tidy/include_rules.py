@@ -85,7 +85,7 @@ def may_include(source, target):
         return False
     if area == "sim":
         # The world knows no protocol. The swarm that lives in it knows all of them.
-        is_above = source.is_test or source.path.parts[1] == "swarm"
+        is_above = source.is_test or source.path.parts[1] in ("swarm", "training")
         return LEVELS.get(target, 9) <= LEVELS["net"] or (is_above and target in LEVELS)
     if area in ("models/data", "models/mlp"):
         # They know nothing of peers.

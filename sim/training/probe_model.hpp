@@ -1,0 +1,67 @@
+// ProbeModel: a model whose parameters show what training did to them. One counts the samples that
+// the model has learnt from, one is moved only by bad updates, and the others learn a noisy target
+// that differs from peer to peer.
+#pragma once
+
+#include <array>
+#include <cstddef>
+
+#include "base/random.hpp"
+#include "moshpit/trained_model.hpp"
+
+namespace moshpit::sim {
+
+class ProbeModel {
+ public:
+  using Parameters = std::array<float, 8>;
+  static constexpr std::size_t counter = 0;
+  static constexpr std::size_t canary = 1;
+  static constexpr std::size_t first_learnt = 2;
+
+  // In batches. The counter moves so little that it does not show in the norm of an update.
+  static double counted(const Parameters& parameters) { return parameters[counter] / count_unit; }
+
+  explicit ProbeModel(Random random) : random_(random) {
+    for (float& target : targets_) target = static_cast<float>(random_.normal());
+  }
+
+  TrainedModel trained() {
+    return {parameters_, gradients_, statistics_, moment_, [this] { step(); }};
+  }
+
+  // The optimizer step that takes these gradients adds `batches` to the counter.
+  void compute_gradients(double batches) {
+    gradients_[counter] = static_cast<float>(-batches * count_unit / learning_rate);
+    gradients_[canary] = 0;
+    for (std::size_t i = first_learnt; i < gradients_.size(); ++i) {
+      gradients_[i] = parameters_[i] - targets_[i] + static_cast<float>(random_.normal());
+    }
+  }
+
+  void spoil_gradients(float value) { gradients_[canary] = value; }
+  void break_optimizer() { is_broken_ = true; }
+
+  const Parameters& parameters() const { return parameters_; }
+
+ private:
+  static constexpr double count_unit = 1e-5;
+  static constexpr float learning_rate = 0.05F;
+
+  void step() {
+    moment_[0] = 1;
+    for (std::size_t i = 0; i < parameters_.size(); ++i) {
+      parameters_[i] -= learning_rate * gradients_[i];
+    }
+    if (is_broken_) parameters_[canary] += 1000 * learning_rate;
+  }
+
+  Random random_;
+  Parameters targets_{};
+  Parameters parameters_{};
+  Parameters gradients_{};
+  std::array<float, 1> statistics_{1};
+  std::array<float, 1> moment_{};
+  bool is_broken_ = false;
+};
+
+}  // namespace moshpit::sim

@@ -1,0 +1,151 @@
+#include "sim/training/training_checker.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <fmt/format.h>
+
+namespace moshpit::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using Fault = TrainingFault::Kind;
+
+// Peers that were cut off find each other again by probing.
+constexpr Duration reunion_takes = 15s;
+// No absence begins earlier.
+constexpr Duration first_absence = 4s;
+
+// A step moves a learnt parameter by about 0.1. In one group all peers hold the same bytes; on a
+// grid with holes they differ by some steps' noise.
+constexpr double rounding_error = 1e-5;
+constexpr double mixing_error = 0.5;
+
+double largest_difference(const ProbeModel::Parameters& one, const ProbeModel::Parameters& other) {
+  double largest = 0;
+  for (std::size_t i = 0; i < one.size(); ++i) {
+    largest = std::max(largest, std::abs(double{one[i]} - other[i]));
+  }
+  return largest;
+}
+
+}  // namespace
+
+bool TrainingChecker::is_healthy(std::size_t peer) const {
+  return !plan_.has(Fault::broken, peer) && !plan_.has(Fault::huge_batch, peer);
+}
+
+std::set<std::size_t> TrainingChecker::survivors() const {
+  std::set<std::size_t> peers;
+  for (std::size_t peer = 0; peer < plan_.peers; ++peer) {
+    if (!plan_.has(Fault::kill, peer)) peers.insert(peer);
+  }
+  return peers;
+}
+
+double TrainingChecker::batches_of_a_step() const {
+  return static_cast<double>(plan_.peers * plan_.run.period);
+}
+
+void TrainingChecker::step_began(std::size_t peer, const Parameters& before,
+                                 const Parameters& after) {
+  const double lost = ProbeModel::counted(before) - ProbeModel::counted(after);
+  if (is_healthy(peer) && lost > 0.5) {
+    findings_.add("T5", fmt::format("peer {} threw away {:.0f} good batches", peer, lost));
+  }
+}
+
+void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
+                                   const Settled& settled) {
+  Visit visit{settled.now - report.duration, 0, true, settled.shared};
+  for (const RoundReport& round : report.rounds) {
+    visit.largest_group = std::max(visit.largest_group, round.view.count());
+    visit.has_one_dimension = round.grid.dimensions() == 1;
+  }
+  steps_[report.step][peer] = visit;
+  if (!is_healthy(peer)) return;
+  if (settled.after[ProbeModel::canary] != 0) {
+    findings_.add("T4", fmt::format("a bad update moved peer {} by {:.3g} in step {}", peer,
+                                    settled.after[ProbeModel::canary], report.step));
+  }
+  // The counter only estimates the work of peers that train apart, so a part of that is granted.
+  const double before = ProbeModel::counted(settled.before);
+  if (settled.now < first_absence) counted_before_faults_[peer] = before;
+  const double granted = 1.5 * batches_of_a_step() + 0.1 * (before - counted_before_faults_[peer]);
+  const double after = ProbeModel::counted(settled.after);
+  if (before - after > granted) {
+    findings_.add("T1", fmt::format("step {} took peer {} back from {:.0f} batches to {:.0f}",
+                                    report.step, peer, before, after));
+  }
+}
+
+void TrainingChecker::finished(std::size_t peer, std::optional<Parameters> parameters) {
+  ends_[peer] = parameters;
+}
+
+std::vector<Finding> TrainingChecker::conclude() {
+  if (!plan_.oversleeper) check_meetings();
+  check_ends();
+  return findings_.all();
+}
+
+// On a grid of several dimensions a peer may be alone in its row and column, but few are.
+bool TrainingChecker::all_met(const Step& step) const {
+  const std::set<std::size_t> peers = survivors();
+  const bool fit_into_one = peers.size() <= plan_.run.largest_group;
+  const auto met = static_cast<std::size_t>(std::ranges::count_if(peers, [&](std::size_t peer) {
+    const auto visit = step.find(peer);
+    return visit != step.end() && visit->second.largest_group >= (fit_into_one ? peers.size() : 2);
+  }));
+  return met == peers.size() || (!fit_into_one && 4 * met >= 3 * peers.size());
+}
+
+void TrainingChecker::check_meetings() {
+  if (survivors().size() < 2) return;
+  const Duration calm = plan_.calm_from();
+  std::uint64_t together = 0;
+  for (const auto& [number, step] : steps_) {
+    const Duration began = step.begin()->second.began;
+    if (began < calm || number >= plan_.run.steps) continue;
+    const bool may_be_apart = together == 0 && calm > 0s && began < calm + reunion_takes;
+    if (all_met(step)) {
+      if (++together >= 2) check_agreement(number, step);
+    } else if (!may_be_apart) {
+      findings_.add("T2", fmt::format("not all peers met in step {}, {:.1f} s after the faults",
+                                      number, seconds(began - calm)));
+    }
+  }
+}
+
+void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
+  const auto first = step.find(0);
+  if (first == step.end() || !first->second.shared) return;
+  ++steps_compared_;
+  const double granted = first->second.has_one_dimension ? rounding_error : mixing_error;
+  for (const auto& [peer, visit] : step) {
+    if (!visit.shared || plan_.has(Fault::broken, peer)) continue;
+    const double difference = largest_difference(*visit.shared, *first->second.shared);
+    if (difference <= granted) continue;
+    findings_.add("T3", fmt::format("peers 0 and {} differ by {:.3g} after step {}", peer,
+                                    difference, number));
+  }
+}
+
+void TrainingChecker::check_ends() {
+  for (const std::size_t peer : survivors()) {
+    if (!ends_.contains(peer)) {
+      findings_.add("T6", fmt::format("peer {} never finished", peer));
+      continue;
+    }
+    const std::optional<Parameters>& end = ends_[peer];
+    const bool may_fail = plan_.oversleeper == peer && plan_.others_leave;
+    if (!end && !may_fail) findings_.add("T6", fmt::format("peer {} failed to finish", peer));
+    const std::optional<Parameters>& first = ends_[0];
+    // Eight closing steps shrink the mixing error to less than this.
+    if (end && first && largest_difference(*end, *first) > 1e-2) {
+      findings_.add("T6", fmt::format("peers 0 and {} finished {:.3g} apart", peer,
+                                      largest_difference(*end, *first)));
+    }
+  }
+}
+
+}  // namespace moshpit::sim

@@ -1,0 +1,75 @@
+// TrainingChecker: holds a simulated training run to the guarantees of training. It sees only the
+// models' parameters and the rounds' reports, not what the peers believe.
+//
+//   T1  Work that was in the run's model is never rolled back by a staler model.
+//   T2  Healthy peers that can reach each other average, in one group if they fit into one.
+//   T3  Replicas agree again within two steps after the faults stop, to the grid's mixing error.
+//   T4  No bad update reaches a healthy peer.
+//   T5  A bad batch costs only that batch.
+//   T6  A peer that finishes has the final model. One that cannot get it fails.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "moshpit/report.hpp"
+#include "sim/swarm/findings.hpp"
+#include "sim/training/probe_model.hpp"
+#include "sim/training/trial_plan.hpp"
+
+namespace moshpit::sim {
+
+class TrainingChecker {
+ public:
+  using Parameters = ProbeModel::Parameters;
+
+  explicit TrainingChecker(TrialPlan plan) : plan_(std::move(plan)) {}
+
+  // `before` are the peer's parameters after its latest batch or step.
+  void step_began(std::size_t peer, const Parameters& before, const Parameters& after);
+  // `shared` are the parameters without the local work that followed the step, where that is known.
+  struct Settled {
+    Duration now{0};
+    Parameters before{};
+    Parameters after{};
+    std::optional<Parameters> shared;
+  };
+  void step_settled(std::size_t peer, const StepReport& report, const Settled& settled);
+  // Nothing if finishing failed.
+  void finished(std::size_t peer, std::optional<Parameters> parameters);
+
+  // Checks what can be checked only at the end.
+  std::vector<Finding> conclude();
+  // The steps after the faults in which replicas were compared.
+  std::size_t steps_compared() const { return steps_compared_; }
+
+ private:
+  struct Visit {
+    Duration began{0};
+    std::size_t largest_group = 0;
+    bool has_one_dimension = true;
+    std::optional<Parameters> shared;
+  };
+  using Step = std::map<std::size_t, Visit>;  // by peer
+
+  bool is_healthy(std::size_t peer) const;
+  std::set<std::size_t> survivors() const;
+  double batches_of_a_step() const;
+  bool all_met(const Step& step) const;
+  void check_meetings();
+  void check_agreement(std::uint64_t number, const Step& step);
+  void check_ends();
+
+  TrialPlan plan_;
+  std::map<std::uint64_t, Step> steps_;
+  std::map<std::size_t, double> counted_before_faults_;
+  std::map<std::size_t, std::optional<Parameters>> ends_;
+  std::size_t steps_compared_ = 0;
+  Findings findings_;
+};
+
+}  // namespace moshpit::sim

@@ -1,0 +1,254 @@
+#include "sim/training/training_trial.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <limits>
+#include <memory>
+
+#include "base/hash.hpp"
+#include "sim/swarm/trainee.hpp"
+#include "sim/training/probe_model.hpp"
+#include "sim/training/training_checker.hpp"
+
+namespace moshpit::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using Log = std::function<void(const std::string&)>;
+
+constexpr double samples_of_a_batch = 8;
+
+class Trial;
+
+// One peer's data, device and faults.
+class Device final : public Study {
+ public:
+  Device(Trial& trial, std::size_t index, Random random)
+      : trial_(trial),
+        index_(index),
+        model_(random.fork()),
+        takes_(240ms + 1ms * random.below(20)) {}
+
+  TrainedModel trained() override { return model_.trained(); }
+  Duration takes() override { return takes_; }
+  Duration pause() override;
+  double work() override;
+  void batch_added() override { latest_ = model_.parameters(); }
+  void handed_over(const StepRequest& request) override;
+  void settled(const StepReport& report, Duration took) override;
+
+  const ProbeModel::Parameters& parameters() const { return model_.parameters(); }
+
+  Trainee* trainee = nullptr;  // null while its process does not run
+
+ private:
+  void spoil_batch();
+
+  Trial& trial_;
+  std::size_t index_;
+  ProbeModel model_;
+  Duration takes_;
+  ProbeModel::Parameters latest_{};
+  std::uint64_t batches_ = 0;
+  bool had_huge_batch_ = false;
+};
+
+class Trial {
+ public:
+  Trial(const TrialPlan& trial_plan, std::uint64_t seed, const Log& logger)
+      : plan(trial_plan), log(logger), checker(trial_plan), world_(seed) {}
+
+  TrainingTrialOutcome run();
+  Duration now() const { return world_.now() - began_; }
+  // The peers that train at this moment and can reach this one.
+  std::size_t company_of(std::size_t peer) const;
+  // Null if no such fault of the peer is active.
+  const TrainingFault* active(TrainingFault::Kind kind, std::size_t peer) const;
+
+  const TrialPlan& plan;
+  const Log& log;
+  TrainingChecker checker;
+
+ private:
+  void start(std::size_t peer, bool is_late);
+  void schedule(const TrainingFault& fault);
+  void strike(const TrainingFault& fault);
+  void kill(std::size_t peer);
+  bool collect_ends();
+
+  std::vector<std::unique_ptr<Device>> devices_;  // they outlive the world's trainees
+  World world_;
+  Time began_{};
+};
+
+Duration Device::pause() {
+  const TrainingFault* const fault = trial_.active(TrainingFault::Kind::pause, index_);
+  return fault != nullptr ? fault->begins + fault->lasts - trial_.now() : 0s;
+}
+
+// An average divides by the number of peers, so each local step counts for all of them.
+double Device::work() {
+  const TrialPlan& plan = trial_.plan;
+  const bool is_collective = plan.run.mode == TrainingMode::collective;
+  const std::size_t batches =
+      is_collective ? plan.peers * plan.run.period : trial_.company_of(index_);
+  model_.compute_gradients(static_cast<double>(batches));
+  spoil_batch();
+  return samples_of_a_batch;
+}
+
+void Device::spoil_batch() {
+  using enum TrainingFault::Kind;
+  if (++batches_ % 5 == 0 && trial_.active(nan_batches, index_) != nullptr) {
+    model_.spoil_gradients(std::numeric_limits<float>::quiet_NaN());
+  }
+  if (trial_.active(broken, index_) != nullptr) model_.break_optimizer();
+  for (const TrainingFault& fault : trial_.plan.faults) {
+    const bool is_due =
+        fault.kind == huge_batch && fault.peer == index_ && trial_.now() >= fault.begins;
+    if (!is_due || std::exchange(had_huge_batch_, true)) continue;
+    model_.spoil_gradients(batches_ % 2 == 0 ? 1e30F : 1e6F);
+  }
+}
+
+void Device::handed_over(const StepRequest&) {
+  trial_.checker.step_began(index_, latest_, model_.parameters());
+}
+
+void Device::settled(const StepReport& report, Duration) {
+  if (report.rounds.empty()) return;
+  TrainingChecker::Settled settled{trial_.now(), latest_, model_.parameters(), std::nullopt};
+  const RunPlan& run = trial_.plan.run;
+  if (run.mode != TrainingMode::moshpit_sgd || run.overlap == 0) {
+    settled.shared.emplace();
+    std::copy_n(trainee->state().begin(), settled.shared->size(), settled.shared->begin());
+  }
+  latest_ = model_.parameters();
+  trial_.checker.step_settled(index_, report, settled);
+  if (!trial_.log) return;
+  std::string groups;
+  for (const RoundReport& round : report.rounds) {
+    groups +=
+        fmt::format(" {}/{} on {}", round.view.count(), round.members.size(), round.grid.text());
+  }
+  trial_.log(fmt::format(
+      "{:6.2f} s  step {:2}  peer {:2}  batches {:6.1f}  canary {:g}  learnt {:8.5f} {}",
+      seconds(settled.now), report.step, index_, ProbeModel::counted(latest_),
+      latest_[ProbeModel::canary], latest_[ProbeModel::first_learnt], groups));
+}
+
+const TrainingFault* Trial::active(TrainingFault::Kind kind, std::size_t peer) const {
+  const auto found = std::ranges::find_if(plan.faults, [&](const TrainingFault& fault) {
+    return fault.kind == kind && fault.peer == peer && fault.is_active(now());
+  });
+  return found == plan.faults.end() ? nullptr : &*found;
+}
+
+std::size_t Trial::company_of(std::size_t peer) const {
+  using enum TrainingFault::Kind;
+  std::size_t border = 0;
+  for (const TrainingFault& fault : plan.faults) {
+    if (fault.kind == partition && fault.is_active(now())) border = fault.peer;
+  }
+  std::size_t company = 1;
+  for (std::size_t other = 0; other < plan.peers; ++other) {
+    const Trainee* const trainee = devices_[other]->trainee;
+    const bool trains = trainee != nullptr && trainee->trains() &&
+                        active(pause, other) == nullptr && active(freeze, other) == nullptr;
+    if (other != peer && trains && (other < border) == (peer < border)) ++company;
+  }
+  return company;
+}
+
+void Trial::start(std::size_t peer, bool is_late) {
+  const RunPlan lengths = plan_for(devices_[peer]->trained(), plan.run.mode);
+  TraineeOptions options;
+  options.membership = {RunId{sha256(as_bytes("trial"))}, to_bytes("secret"), false};
+  options.plan = plan.run;
+  options.plan.elements = lengths.elements;
+  options.plan.changes = lengths.changes;
+  options.plan.target_batch =
+      samples_of_a_batch * static_cast<double>(plan.peers * plan.run.period);
+  // All others, so that a late peer finds the run on its side of a partition.
+  for (std::size_t other = 0; peer > 0 && other < (is_late ? plan.peers : 1); ++other) {
+    if (other != peer) options.entrance.push_back(world_.host(other).address());
+  }
+  options.begins_with_the_run = !is_late;
+  Host& host = world_.host(peer);
+  devices_[peer]->trainee = &host.start<Trainee>(host, std::move(options), *devices_[peer]);
+}
+
+void Trial::kill(std::size_t peer) {
+  devices_[peer]->trainee = nullptr;
+  world_.host(peer).crash();
+}
+
+void Trial::schedule(const TrainingFault& fault) {
+  world_.at(began_ + fault.begins, [this, &fault] { strike(fault); });
+}
+
+void Trial::strike(const TrainingFault& fault) {
+  using Kind = TrainingFault::Kind;
+  Host& host = world_.host(fault.peer);
+  const Time ends = world_.now() + fault.lasts;
+  if (fault.kind == Kind::late_join) start(fault.peer, true);
+  if (fault.kind == Kind::kill) kill(fault.peer);
+  if (fault.kind == Kind::freeze) {
+    host.freeze();
+    world_.at(ends, [&host] { host.thaw(); });
+  }
+  if (fault.kind == Kind::partition) {
+    std::vector<Host*> below;
+    std::vector<Host*> others;
+    for (std::size_t i = 0; i < plan.peers; ++i) {
+      (i < fault.peer ? below : others).push_back(&world_.host(i));
+    }
+    world_.split(below, others);
+    world_.at(ends, [this] { world_.heal(); });
+  }
+}
+
+// True if nobody trains any more.
+bool Trial::collect_ends() {
+  bool all_ended = now() > plan.calm_from();
+  for (std::size_t peer = 0; peer < plan.peers; ++peer) {
+    const Trainee* const trainee = devices_[peer]->trainee;
+    if (trainee == nullptr) continue;
+    all_ended = all_ended && trainee->is_finished();
+    if (!trainee->is_finished()) continue;
+    const bool succeeded = trainee->training().has_final_state();
+    checker.finished(peer, succeeded ? std::optional(devices_[peer]->parameters()) : std::nullopt);
+    if (plan.others_leave) kill(peer);
+  }
+  return all_ended;
+}
+
+TrainingTrialOutcome Trial::run() {
+  for (std::size_t peer = 0; peer < plan.peers; ++peer) {
+    devices_.push_back(std::make_unique<Device>(*this, peer, world_.random().fork()));
+    world_.add_host();
+  }
+  for (std::size_t peer = 0; peer < plan.peers; ++peer) {
+    if (!plan.has(TrainingFault::Kind::late_join, peer)) start(peer, false);
+  }
+  const auto is_ready = [](const auto& device) {
+    return device->trainee == nullptr || device->trainee->is_placed();
+  };
+  world_.run_until([&] { return std::ranges::all_of(devices_, is_ready); }, Time{} + 10s);
+  began_ = world_.now();
+  for (const auto& device : devices_) {
+    if (device->trainee != nullptr) device->trainee->begin();
+  }
+  for (const TrainingFault& fault : plan.faults) schedule(fault);
+  while (!collect_ends() && now() < 1000s) world_.run_until(world_.now() + 1s);
+  auto findings = checker.conclude();
+  return {std::move(findings), checker.steps_compared(), world_.trace()};
+}
+
+}  // namespace
+
+TrainingTrialOutcome run_training_trial(const TrialPlan& plan, std::uint64_t seed, const Log& log) {
+  return Trial(plan, seed, log).run();
+}
+
+}  // namespace moshpit::sim

@@ -1,0 +1,128 @@
+#include "sim/training/trial_plan.hpp"
+
+#include <algorithm>
+#include <array>
+#include <fmt/format.h>
+
+#include "base/random.hpp"
+
+namespace moshpit::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using Kind = TrainingFault::Kind;
+
+// A step takes about a second. Faults begin after the first few, and leave time to recover.
+constexpr std::uint64_t steps_of_a_trial = 50;
+constexpr Duration for_good = 24h;
+
+Duration between(Random& random, Duration least, Duration most) {
+  return least + from_seconds(random.unit() * seconds(most - least));
+}
+
+// Small runs are both the commonest and the cheapest.
+std::size_t draw_peers(Random& random) {
+  return random.chance(0.85) ? 2 + random.below(4) : 6 + random.below(15);
+}
+
+RunPlan draw_run(Random& random, std::uint64_t seed) {
+  RunPlan run;
+  run.mode = static_cast<TrainingMode>(seed % 3);
+  run.model = "probe";
+  run.steps = steps_of_a_trial;
+  run.period = 4;
+  run.overlap = random.chance(0.3) ? 2 : 0;
+  run.largest_group = 16;
+  run.outer_rate = 1;
+  run.outer_momentum = 0;
+  return run;
+}
+
+// The others take a break just when the peer returns, so that it makes some steps alone.
+void add_relay(TrialPlan& plan, const TrainingFault& pause, Random& random) {
+  const Duration lasts = between(random, 3s, 5s);
+  for (std::size_t peer = 0; peer < plan.peers; ++peer) {
+    if (peer == pause.peer) continue;
+    plan.faults.push_back({Kind::pause, peer, pause.begins + pause.lasts - 300ms, lasts});
+  }
+}
+
+// Each peer has at most one such fault. Peer 0 has none, so that somebody always has the state.
+void add_absence(TrialPlan& plan, std::size_t peer, Random& random) {
+  constexpr std::array kinds{Kind::pause, Kind::pause,     Kind::freeze,
+                             Kind::kill,  Kind::late_join, Kind::partition};
+  TrainingFault fault{kinds[random.below(kinds.size())], peer};
+  fault.begins = between(random, 4s, 9s);
+  const bool is_instant = fault.kind == Kind::kill || fault.kind == Kind::late_join;
+  if (!is_instant) fault.lasts = between(random, 2s, 14s);
+  const auto is_partition = [](const TrainingFault& one) { return one.kind == Kind::partition; };
+  if (is_partition(fault) && std::ranges::any_of(plan.faults, is_partition)) return;
+  plan.faults.push_back(fault);
+  if (fault.kind == Kind::pause && random.chance(0.5)) add_relay(plan, fault, random);
+}
+
+void add_bad_input(TrialPlan& plan, Random& random) {
+  if (random.chance(0.3)) {
+    plan.faults.push_back({Kind::nan_batches, random.below(plan.peers), 0s, for_good});
+  }
+  if (random.chance(0.3)) plan.faults.push_back({Kind::huge_batch, 0, between(random, 4s, 15s)});
+}
+
+}  // namespace
+
+TrialPlan TrialPlan::draw(std::uint64_t seed) {
+  Random random(seed);
+  TrialPlan plan;
+  plan.peers = draw_peers(random);
+  plan.run = draw_run(random, seed);
+  const std::size_t last = plan.peers - 1;
+  const double family = random.unit();
+  if (family < 0.1) return plan;
+  if (family < 0.15) {
+    plan.oversleeper = last;
+    plan.others_leave = random.chance(0.5);
+    plan.faults.push_back({Kind::pause, last, between(random, 4s, 9s), 300s});
+    return plan;
+  }
+  // A machine that is broken while it trains alone cannot be told from a new learning rate, so this
+  // fault does not come with absences.
+  if (family < 0.25) {
+    plan.faults.push_back({Kind::broken, last, between(random, 0s, 9s), for_good});
+    return plan;
+  }
+  const std::size_t absences = std::min<std::size_t>(random.below(4), last);
+  const std::size_t first = random.below(last);
+  for (std::size_t i = 0; i < absences; ++i) add_absence(plan, 1 + (first + i) % last, random);
+  add_bad_input(plan, random);
+  return plan;
+}
+
+bool TrialPlan::has(Kind kind, std::size_t peer) const {
+  return std::ranges::any_of(
+      faults, [&](const TrainingFault& fault) { return fault.kind == kind && fault.peer == peer; });
+}
+
+Duration TrialPlan::calm_from() const {
+  Duration calm{0};
+  for (const TrainingFault& fault : faults) {
+    if (fault.lasts != for_good) calm = std::max(calm, fault.begins + fault.lasts);
+  }
+  return calm;
+}
+
+std::string TrialPlan::text() const {
+  constexpr std::array modes{"moshpit-sgd", "collective", "outer"};
+  constexpr std::array kinds{"pause",     "freeze",      "late join",  "kill",
+                             "partition", "NaN batches", "huge batch", "broken"};
+  std::string text = fmt::format("{}, {} peers, overlap {}",
+                                 modes[static_cast<std::size_t>(run.mode)], peers, run.overlap);
+  for (const TrainingFault& fault : faults) {
+    text += fmt::format("; {} of {} at {:.1f} s", kinds[static_cast<std::size_t>(fault.kind)],
+                        fault.peer, seconds(fault.begins));
+    const bool ends = fault.lasts > 0s && fault.lasts != for_good;
+    if (ends) text += fmt::format(" for {:.1f} s", seconds(fault.lasts));
+  }
+  return others_leave ? text + "; the others leave when they finish" : text;
+}
+
+}  // namespace moshpit::sim

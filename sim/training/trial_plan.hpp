@@ -1,0 +1,50 @@
+// TrialPlan: one simulated training run and its faults, all drawn from a seed. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "moshpit/run_plan.hpp"
+#include "moshpit/time.hpp"
+
+namespace moshpit::sim {
+
+struct TrainingFault {
+  enum class Kind {
+    pause,        // the training loop stops unannounced, as for an evaluation
+    freeze,       // the whole process stops
+    late_join,    // the peer starts only now
+    kill,         // the peer dies
+    partition,    // the peers below `peer` are cut off from the others
+    nan_batches,  // every fifth batch has NaN gradients
+    huge_batch,   // one batch has a huge, finite gradient
+    broken,       // from now on the peer's optimizer makes steps that are far too large
+  };
+  Kind kind = Kind::pause;
+  std::size_t peer = 0;
+  Duration begins{0};  // after training has begun
+  Duration lasts{0};
+
+  bool is_active(Duration now) const { return now >= begins && now < begins + lasts; }
+};
+
+struct TrialPlan {
+  RunPlan run;  // without the model's lengths
+  std::size_t peers = 2;
+  std::vector<TrainingFault> faults;
+  // This peer pauses until the run is over. If the others leave, they do so as soon as they finish.
+  std::optional<std::size_t> oversleeper;
+  bool others_leave = false;
+
+  static TrialPlan draw(std::uint64_t seed);
+
+  bool has(TrainingFault::Kind kind, std::size_t peer) const;
+  // When the last fault ends that can keep peers apart. Zero if there is none.
+  Duration calm_from() const;
+  std::string text() const;
+};
+
+}  // namespace moshpit::sim
