@@ -1,5 +1,5 @@
-// Two peers of one run average their vectors. They could as well be on two continents, if the first
-// one listens where the other reaches it ({.listen = "0.0.0.0:4000"}): only the invite travels.
+// Two peers average their vectors. They can also run on different machines: let the first one
+// listen on a reachable address ({.listen = "0.0.0.0:4000"}) and send its invite to the second.
 #include <iostream>
 
 #include "moshpit/moshpit.hpp"

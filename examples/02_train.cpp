@@ -1,5 +1,5 @@
-// Moshpit SGD without any framework: two peers, each with its own half of the data, fit one line
-// through all of it. Another mode in the plan trains in another way; the loop stays as it is.
+// Moshpit SGD without a framework: two peers, each with half of the data, fit one line.
+// The training loop is the same for every mode of the plan.
 #include <cmath>
 #include <iostream>
 #include <thread>
@@ -9,7 +9,7 @@
 
 namespace {
 
-// y = a x + b, learnt from points of y = 3x - 1 by plain gradient descent.
+// y = a x + b, fitted to points on y = 3x - 1 by plain gradient descent.
 struct Line {
   std::vector<float> parameters{0, 0};
   std::vector<float> gradients{0, 0};

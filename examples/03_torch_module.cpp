@@ -1,5 +1,5 @@
-// A torch module trained by two peers, each with its own half of the data: the lines that make it
-// known to moshpit are those of ModuleVectors and Trainer, the rest is LibTorch's usual loop.
+// Two peers train a LibTorch module, each on half of the data. Only the lines with ModuleVectors
+// and Trainer differ from a usual LibTorch training loop.
 #include <iostream>
 #include <thread>
 #include <torch/torch.h>
@@ -9,7 +9,7 @@
 
 namespace {
 
-// Whether a point lies inside the unit circle, which no straight line can tell.
+// The label: whether a point lies inside the unit circle.
 torch::Tensor truth(const torch::Tensor& points) {
   return points.pow(2).sum(1, true).lt(1).to(torch::kFloat32);
 }
@@ -21,11 +21,11 @@ struct Model {
       torch::nn::Linear(32, 1),
   };
   torch::optim::Adam optimizer{network->parameters(), torch::optim::AdamOptions(0.01)};
-  // For a GPU: network->to(torch::kCUDA) before this line, and each batch there, too.
+  // For a GPU, call network->to(torch::kCUDA) before this line, and move each batch there too.
   moshpit::ModuleVectors vectors = moshpit::ModuleVectors::of(*network, &optimizer).value();
 };
 
-// The left peer sees points left of zero only, the right one those on the right.
+// One peer sees only points with x < 0, and the other only points with x > 0.
 torch::Tensor points(double side) {
   torch::Tensor points = torch::randn({64, 2});
   points.select(1, 0).abs_().mul_(side);
@@ -38,7 +38,7 @@ void train(moshpit::Peer peer, double side, Model& model) {
     const torch::Tensor batch = points(side);
     model.optimizer.zero_grad();
     torch::binary_cross_entropy_with_logits(model.network->forward(batch), truth(batch)).backward();
-    trainer.after_batch(64);  // makes the optimizer's step, too
+    trainer.after_batch(64);  // instead of optimizer.step()
   }
   const auto report = trainer.finish();
   if (!report) std::cerr << report.error().message() << "\n";
@@ -70,8 +70,8 @@ int main() {
   std::thread other(train, std::move(second), 1.0, std::ref(right));
   train(std::move(first), -1.0, left);
   other.join();
-  // Each on the side that it never saw.
+  // Evaluate each peer on the half that it never saw.
   const double worse = std::min(accuracy(left, 1.0), accuracy(right, -1.0));
-  std::cout << "right for " << 100 * worse << " % of the points that a peer never saw\n";
+  std::cout << "accuracy on the other peer's half of the data: " << 100 * worse << " %\n";
   return worse > 0.85 ? 0 : 1;
 }

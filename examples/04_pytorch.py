@@ -1,7 +1,7 @@
-"""Two machines learn whether a point lies inside the unit circle, which no straight line can tell.
+"""Two peers train a classifier that tells whether a point lies inside the unit circle.
 
-python3 04_pytorch.py          on the first one: prints an invite
-python3 04_pytorch.py INVITE   on the other one
+python3 04_pytorch.py          starts the run and prints an invite
+python3 04_pytorch.py INVITE   joins it
 """
 
 import sys
@@ -11,16 +11,16 @@ import torch
 
 model = torch.nn.Sequential(torch.nn.Linear(2, 32), torch.nn.ReLU(), torch.nn.Linear(32, 1))
 optimizer = torch.optim.Adam(model.parameters(), lr=0.01)
-trained = moshpit.TorchModel(model, optimizer)  # also with a model on a GPU
+trained = moshpit.TorchModel(model, optimizer)  # the model may be on a GPU
 
 if len(sys.argv) > 1:
     peer = moshpit.Peer.join_run(sys.argv[1])
 else:
-    plan = moshpit.plan_for(trained, model="inside the circle", steps=30, members_to_begin=2)
+    plan = moshpit.plan_for(trained, model="inside the circle", steps=30, min_peers=2)
     peer = moshpit.Peer.start_run(plan)  # for other machines: listen="0.0.0.0:4000"
     print(peer.invite(), flush=True)
 
-trainer = moshpit.Trainer(peer, trained)  # with what the others have learnt so far
+trainer = moshpit.Trainer(peer, trained)  # a peer that joins downloads the run's state
 while not trainer.finished():
     points = torch.randn(64, 2)
     inside = (points.norm(dim=1, keepdim=True) < 1).float()

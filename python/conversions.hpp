@@ -57,16 +57,28 @@ template <class T>
 T with(T object, const py::kwargs& fields) {
   const py::object seen = py::cast(&object, py::return_value_policy::reference);
   for (const auto& [name, value] : fields) {
+    if (!py::hasattr(py::type::handle_of(seen), name)) {
+      throw py::attribute_error("Unknown argument '" + std::string(py::str(name)) +
+                                "': help(moshpit.RunPlan) lists the plan's fields, and "
+                                "help(moshpit.Peer.start_run) the peer's options.");
+    }
     try {
       py::setattr(seen, name, value);
     } catch (const py::error_already_set& error) {
       if (!error.matches(PyExc_TypeError)) throw;
       throw py::type_error(std::string(py::str(name)) + " cannot be " +
-                           std::string(py::repr(value)));
+                           std::string(py::repr(value)) +
+                           ": the value has the wrong type or is out of range.");
     }
   }
   return object;
 }
+
+// Raises a TypeError for a call that gives an argument under both of its names.
+[[noreturn]] void raise_given_twice(std::string_view name, std::string_view alias);
+
+// Like with(), but rejects a field that is given under both of its names.
+RunPlan with_plan_fields(RunPlan plan, const py::kwargs& fields);
 
 // For __repr__: the name of its type and all of its fields.
 py::str described(const py::object& object);
@@ -100,8 +112,8 @@ T named(std::string_view word) {
   if (found != names.end()) return static_cast<T>(found - names.begin());
   std::string choice;
   for (const auto name : names) choice += (choice.empty() ? "'" : ", '") + std::string(name) + "'";
-  raise(
-      Error(ErrorCode::invalid_argument, "'" + std::string(word) + "' is none of " + choice + "."));
+  raise(Error(ErrorCode::invalid_argument,
+              "'" + std::string(word) + "' is not a valid choice: use one of " + choice + "."));
 }
 
 }  // namespace moshpit

@@ -73,8 +73,8 @@ py::object join_run(const std::string& invite, const std::string& model, std::ui
 // password.
 void refuse_to_join(const py::args&, const py::kwargs&) {
   throw py::type_error(
-      "join_run() takes an invite, and maybe the name of a model, its number of "
-      "elements and options: one of these is missing or of another type");
+      "Invalid arguments: call join_run(invite: str, model: str = '', elements: int = 0, "
+      "**options).");
 }
 
 // What a peer answers to a function that blocks.
@@ -83,7 +83,7 @@ auto asking(Function function) {
   return [=](const PythonPeer& peer) {
     if (peer.is_a_copy()) {
       raise(Error(ErrorCode::cancelled,
-                  "This process was forked off from the one that has the peer: ask it there."));
+                  "A peer cannot be used after fork(): call it in the process that created it."));
     }
     const Unlocked others_run;
     return std::invoke(function, peer);
@@ -97,64 +97,74 @@ std::vector<std::string> sentences(PythonPeer& peer) {
 }
 
 void add_reports(py::module_& module) {
-  py::class_<LostPeer>(module, "LostPeer", "Who was lost in a round, and how.")
-      .def_readonly("peer", &LostPeer::peer)
-      .def_readonly("sentence", &LostPeer::sentence)
+  py::class_<LostPeer>(module, "LostPeer", "A peer that dropped out of a round, and why.")
+      .def_readonly("peer", &LostPeer::peer, "The peer's id.")
+      .def_readonly("sentence", &LostPeer::sentence, "A message that says what happened.")
       .def("__repr__", &described);
-  py::class_<RoundReport>(module, "RoundReport", "One all-reduce in one group. Times in seconds.")
-      .def_readonly("outcome", &RoundReport::outcome)
-      .def_readonly("group", &RoundReport::group)
-      .def_readonly("members", &RoundReport::members)
-      .def_readonly("lost", &RoundReport::lost)
+  py::class_<RoundReport>(module, "RoundReport", "The report of one all-reduce in one group.")
+      .def_readonly("outcome", &RoundReport::outcome,
+                    "\"averaged\", \"alone\" (no other peer came) or \"failed\".")
+      .def_readonly("group", &RoundReport::group,
+                    "The group's position on the grid, such as \"(2,*)\".")
+      .def_readonly("members", &RoundReport::members, "The ids of the group's peers.")
+      .def_readonly("lost", &RoundReport::lost, "The peers that dropped out.")
       .def_readonly("bytes_sent", &RoundReport::bytes_sent)
       .def_readonly("bytes_received", &RoundReport::bytes_received)
-      .def_readonly("matching", &RoundReport::matching)
-      .def_readonly("reducing", &RoundReport::reducing)
+      .def_readonly("matching", &RoundReport::matching, "Seconds spent forming the group.")
+      .def_readonly("reducing", &RoundReport::reducing, "Seconds spent in the all-reduce.")
       .def("__repr__", &described);
-  py::class_<StepReport>(module, "StepReport", "What an averaging step did. Times in seconds.")
-      .def_readonly("step", &StepReport::step)
-      .def_readonly("rounds", &StepReport::rounds)
-      .def_readonly("duration", &StepReport::duration)
+  py::class_<StepReport>(module, "StepReport", "The report of one averaging step.")
+      .def_readonly("step", &StepReport::step, "The global step.")
+      .def_readonly("rounds", &StepReport::rounds, "One RoundReport per round.")
+      .def_readonly("duration", &StepReport::duration, "Seconds that the step took.")
       .def("__repr__", &described);
 }
 
 void add_step(py::module_& module) {
-  py::class_<StepOutcome>(module, "StepOutcome", "The mean, as a read-only array, and a report.")
-      .def_readonly("values", &StepOutcome::values)
-      .def_readonly("report", &StepOutcome::report);
-  py::class_<StepHandle>(module, "StepHandle", "One averaging step under way.")
+  py::class_<StepOutcome>(module, "StepOutcome", "The result of Peer.average().")
+      .def_readonly("values", &StepOutcome::values, "The weighted mean, as a read-only array.")
+      .def_readonly("report", &StepOutcome::report, "The StepReport.");
+  py::class_<StepHandle>(module, "StepHandle", "An averaging step in progress.")
       .def(
           "ready", [](const StepHandle& self) { return self.ready(); },
-          "Whether wait() would return at once.")
+          "Returns whether the result is ready, so that wait() would not block.")
       .def(
           "wait", [](StepHandle& self) { return self.wait(); }, py::call_guard<Unlocked>(),
-          R"(Blocks until the step is settled: for each round until a group is found, and then until
-its deadline, which is several times what the vector takes on the slowest line. Call it once.)");
+          R"(Blocks until the averaging step ends, and returns its result. Call it only once.
+
+Each round waits for a group to form and then at most until its deadline, which is several times
+the time that the slowest link needs to send the vector.)");
 }
 
 void add_standings(py::module_& module) {
-  py::class_<Snapshot>(module, "Snapshot", "What a peer knows at one moment.")
+  py::class_<Snapshot>(module, "Snapshot", "The status of this peer at one moment.")
       .def_readonly("id", &Snapshot::id)
-      .def_readonly("addresses", &Snapshot::addresses)
-      .def_property_readonly("advice",
-                             [](const Snapshot& self) { return in_words_of_python(self.advice); })
+      .def_readonly("addresses", &Snapshot::addresses,
+                    "Where other peers can connect. Empty if this peer is outbound-only.")
+      .def_property_readonly(
+          "advice", [](const Snapshot& self) { return in_words_of_python(self.advice); },
+          "A connection problem and its fix, or an empty string.")
       .def_readonly("grid", &Snapshot::grid)
-      .def_readonly("place", &Snapshot::place)
-      .def_readonly("step", &Snapshot::step)
-      .def_readonly("connected", &Snapshot::connected)
-      .def_readonly("waiting_for", &Snapshot::waiting_for)
+      .def_readonly("place", &Snapshot::place, "Its position on the grid.")
+      .def_readonly("step", &Snapshot::step, "The global step.")
+      .def_readonly("connected", &Snapshot::connected, "The ids of the connected peers.")
+      .def_readonly("waiting_for", &Snapshot::waiting_for,
+                    "A message that says what this peer is waiting for.")
       .def_readonly("bytes_sent", &Snapshot::bytes_sent)
       .def_readonly("bytes_received", &Snapshot::bytes_received)
       .def("__repr__", &described);
-  py::class_<MemberStatus>(module, "MemberStatus", "A member of the run, as it described itself.")
+  py::class_<MemberStatus>(module, "MemberStatus",
+                           "The progress that one peer of the run has published.")
       .def_readonly("id", &MemberStatus::id)
-      .def_readonly("step", &MemberStatus::step)
-      .def_readonly("local_steps", &MemberStatus::local_steps)
-      .def_readonly("loss", &MemberStatus::loss)
-      .def_readonly("place", &MemberStatus::place)
+      .def_readonly("step", &MemberStatus::step, "Its global step.")
+      .def_readonly("local_steps", &MemberStatus::local_steps, "The batches that it has processed.")
+      .def_readonly("loss", &MemberStatus::loss, "The last loss that it reported.")
+      .def_readonly("place", &MemberStatus::place, "Its position on the grid.")
       .def_readonly("addresses", &MemberStatus::addresses)
-      .def_readonly("state_step", &MemberStatus::state_step)
-      .def_readonly("state_digest", &MemberStatus::state_digest)
+      .def_readonly("state_step", &MemberStatus::state_step,
+                    "The global step of the state that it offers to late peers.")
+      .def_readonly("state_digest", &MemberStatus::state_digest,
+                    "A checksum of that state, or 0 if it offers none.")
       .def("__repr__", &described);
 }
 
@@ -165,7 +175,8 @@ void add_options(py::module_& module) {
   const auto set_identity = [](PeerOptions& options, const std::filesystem::path& file) {
     options.identity = file.string();
   };
-  py::class_<PeerOptions>(module, "PeerOptions")
+  py::class_<PeerOptions>(module, "PeerOptions",
+                          "The keyword options of Peer.start_run() and join_run().")
       .def_readwrite("listen", &PeerOptions::listen)
       .def_readwrite("advertise", &PeerOptions::advertise)
       .def_readwrite("outbound_only", &PeerOptions::outbound_only)
@@ -186,58 +197,69 @@ void add_peer(py::module_& module) {
   ::on_exit(&end_under_peers, nullptr);
   using MayBlock = py::call_guard<Unlocked>;
   // A reference to the peer refuses None, which a pointer to a function of its class takes.
-  py::class_<PythonPeer, std::unique_ptr<PythonPeer, Farewell>>(module, "Peer",
-                                                                R"(One participant of a run.
+  py::class_<PythonPeer, std::unique_ptr<PythonPeer, Farewell>>(
+      module, "Peer",
+      R"(One participant of a run. Create it with Peer.start_run() or Peer.join_run().
 
-All functions may be called from any thread, and let the others run while they block. Ctrl+C is
-heard when the call returns; another thread's leave() ends it at once. A peer that nobody refers to
-any more leaves the run, too.)")
+All methods are thread-safe and release the GIL while they block. Ctrl+C takes effect when the call
+returns; leave() from another thread interrupts it at once. A peer also leaves the run when it is
+garbage-collected.)")
       .def_static("start_run", &start_run, py::arg("plan"), py::arg("steps_begun") = 0,
-                  R"(Starts a run and is its first member.
+                  R"(Starts a new run and returns its first peer.
+
+To resume from a checkpoint, pass checkpoint.plan and steps_begun=checkpoint.step.
 
 Options, here and in join_run():
-  listen="0.0.0.0:4000"  where others dial; without it, who starts a run is reached from its own
-                         machine only, and who joins one on other machines from everywhere
-  advertise="HOST:PORT"  where that is another address from outside
-  outbound_only=True     accept no connections
-  identity="FILE"        of the key by which others know it again, made on first use
-  bandwidth="10M/50M"    send and receive so many bytes a second at most
-and place, observer and comes_back, as in include/moshpit/peer.hpp.)")
+  listen="0.0.0.0:4000"  the address to listen on. By default the first peer is reachable only
+                         from its own machine, and a peer that joins a remote run listens on a
+                         free port of all interfaces.
+  advertise="HOST:PORT"  the public address, if it differs (NAT, port forwarding)
+  outbound_only=True     do not accept connections, as behind NAT or a firewall
+  identity="FILE"        a key file that keeps the peer's id across restarts; created on first use
+  bandwidth="10M/50M"    the upload/download limit in bytes per second
+  place=3                a fixed position on the grid; by default the peer takes a free one
+  observer=True          only watch the run, without averaging
+  comes_back=True        this peer is rejoining the run, so retry for longer if no peer answers)")
       .def_static("join_run", &join_run, py::arg("invite"), py::arg("model") = "",
                   py::arg("elements") = 0,
-                  R"(Joins the run of the invite.
+                  R"(Joins the run that the invite belongs to. The options are those of start_run().
 
-Blocks for at most 15 s, or 90 s with comes_back=True, and hears Ctrl+C after that. Of a run that
-trains another model than this, or has another number of elements, it is an Error. Where others
-cannot connect to this peer it takes part all the same, and a UserWarning says what to do.)")
-      .def_static("join_run", &refuse_to_join, "Whatever else is a TypeError.")
-      .def_property_readonly("id", [](const PythonPeer& peer) { return peer.id(); })
-      .def_property_readonly("run", [](const PythonPeer& peer) { return peer.run().text(); })
-      .def_property_readonly("plan", [](const PythonPeer& peer) { return peer.plan(); })
+The timeout is 15 s, or 90 s with comes_back=True, and Ctrl+C takes effect after that. Raises Error
+if `model` or `elements` is given and differs from the run's. If other peers cannot connect to this
+one, it joins as outbound-only, and a UserWarning says how to fix that.)")
+      .def_static("join_run", &refuse_to_join, "Any other arguments raise TypeError.")
+      .def_property_readonly(
+          "id", [](const PythonPeer& peer) { return peer.id(); }, "This peer's id.")
+      .def_property_readonly(
+          "run", [](const PythonPeer& peer) { return peer.run().text(); }, "The run's id.")
+      .def_property_readonly(
+          "plan", [](const PythonPeer& peer) { return peer.plan(); }, "A copy of the run's plan.")
       .def("invite", asking([](const Peer& peer) { return peer.invite().text(); }),
-           "A fresh invite to this run. Whoever has it can join: treat it as a password.")
+           "Returns a fresh invite. Anyone who has it can join: treat it as a password.")
       .def(
           "average",
           [](PythonPeer& peer, Values values, double weight) {
             return peer.average({.values = std::move(values), .weight = weight});
           },
           py::arg("values"), py::arg("weight") = 1.0, MayBlock(),
-          R"(Begins to average an array of plan.elements numbers with the other peers.
+          R"(Starts averaging an array of plan.elements numbers with the other peers.
 
-peer.average(values).wait().values is the mean, weighted by each peer's weight. One step at a time,
-and not beside a Trainer.)")
+peer.average(values).wait().values is the mean, weighted by each peer's `weight`. Only one averaging
+step can run at a time. Do not call this while a Trainer uses the peer.)")
       .def("publish_progress", &Peer::publish_progress, py::arg("local_steps"), py::arg("loss"),
-           MayBlock(), "Tells the others how far this peer is, for their members().")
+           MayBlock(), "Publishes this peer's progress, which other peers see in members().")
       .def("members", asking(&Peer::members),
-           "Everybody who trains, or published progress, and has not left: this peer too, from "
-           "then on.")
-      .def("snapshot", asking(&Peer::snapshot), "What this peer knows at the moment.")
+           "Returns the peers that are training or have published progress, including this one, "
+           "and have not left.")
+      .def("snapshot", asking(&Peer::snapshot), "Returns this peer's current status.")
       .def("poll_notices", &sentences, MayBlock(),
-           "What became of the rounds that ended since the last call, a sentence each.")
+           "Returns one message for each round that has ended since the last call.")
       .def(
           "leave", [](PythonPeer& peer) { peer.leave(); }, MayBlock(),
-          "Leaves the run at once: at most 1 s. Whoever waits for a step is told.")
-      .def("has_left", [](const PythonPeer& peer) { return peer.has_left(); });
+          "Leaves the run within 1 s, and interrupts calls that wait for an averaging step.")
+      .def(
+          "has_left", [](const PythonPeer& peer) { return peer.has_left(); },
+          "Returns whether this peer has left the run.");
 }
 
 }  // namespace moshpit

@@ -54,8 +54,8 @@ class PythonModel {
     const py::object part = model_.attr(name);
     if (py::isinstance<Array>(part) && part.cast<Array>().writeable()) return part.cast<Array>();
     raise(Error(ErrorCode::invalid_argument,
-                "The " + std::string(name) +
-                    " of a model are a contiguous array of float32 that may be written to."));
+                "The model's `" + std::string(name) +
+                    "` must be a writable, contiguous NumPy array of float32."));
   }
 
   std::span<float> span_of(std::size_t part) {
@@ -144,7 +144,8 @@ class PythonTrainer {
   std::invoke_result_t<Function> work(Function function) {
     if (model_.is_calling()) {
       raise(Error(ErrorCode::invalid_argument,
-                  "The trainer waits for this function of its model: call it afterwards."));
+                  "This Trainer method cannot be called from a callback of its model, such as "
+                  "optimizer_step(): call it after the callback has returned."));
     }
     std::exception_ptr failure;
     auto result = read([&] {
@@ -173,6 +174,15 @@ class PythonTrainer {
   std::optional<Trainer> trainer_;
 };
 
+std::unique_ptr<PythonTrainer> make_trainer(PythonPeer& peer, py::object model,
+                                            const Checkpoint* checkpoint,
+                                            std::optional<Duration> timeout,
+                                            std::optional<Duration> patience) {
+  if (timeout && patience) raise_given_twice("timeout", "patience");
+  const Duration chosen = timeout.value_or(patience.value_or(std::chrono::seconds(30)));
+  return std::make_unique<PythonTrainer>(peer, std::move(model), checkpoint, chosen);
+}
+
 template <class Value, class... Arguments>
 auto working(Value (Trainer::*function)(Arguments...)) {
   return [=](PythonTrainer& self, Arguments... arguments) {
@@ -188,10 +198,10 @@ auto reading(Value (Trainer::*function)() const) {
 
 std::vector<StepReport> after_batch(PythonTrainer& self, double samples,
                                     std::optional<double> loss) {
-  if (self.is_over &&
-      PyErr_WarnEx(PyExc_UserWarning,
-                   "The run is over: stop when trainer.finished(), and call trainer.finish().",
-                   1) != 0) {
+  if (self.is_over && PyErr_WarnEx(PyExc_UserWarning,
+                                   "The run is over: end the loop when trainer.finished() is true, "
+                                   "then call trainer.finish().",
+                                   1) != 0) {
     throw py::error_already_set();
   }
   if (samples >= 0 && std::isfinite(samples)) {
@@ -199,14 +209,15 @@ std::vector<StepReport> after_batch(PythonTrainer& self, double samples,
     self.is_over = reading(&Trainer::finished)(self);
     return reports;
   }
-  raise(Error(ErrorCode::invalid_argument, "A batch has a number of samples, 0 or more."));
+  raise(Error(ErrorCode::invalid_argument,
+              "`samples` must be the batch size: a finite number, 0 or more."));
 }
 
 // Unless it is told which grid to take, the run follows the number of its peers.
 RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields) {
   RunPlan plan = plan_for(PythonModel(std::move(model)).trained(), mode);
   if (!fields.contains("grid")) plan.largest_group = usual_largest_group;
-  return with(std::move(plan), fields);
+  return with_plan_fields(std::move(plan), fields);
 }
 
 Result<std::string> save(const std::filesystem::path& folder, const Checkpoint& checkpoint,
@@ -223,84 +234,99 @@ Checkpoint load_newest(const std::filesystem::path& folder) {
 }
 
 void add_checkpoints(py::module_& module) {
-  py::class_<Checkpoint>(module, "Checkpoint", R"(The state of a run, of Trainer.checkpoint().
+  py::class_<Checkpoint>(module, "Checkpoint",
+                         R"(The state of a run, as Trainer.checkpoint() returns it.
 
-When all peers are gone the run goes on from there:
+To resume a run after all its peers have stopped:
   checkpoint = moshpit.load_newest_checkpoint("FOLDER")
   peer = moshpit.Peer.start_run(checkpoint.plan, steps_begun=checkpoint.step)
   trainer = moshpit.Trainer(peer, model, checkpoint=checkpoint))")
-      .def_readonly("plan", &Checkpoint::plan)
-      .def_readonly("step", &Checkpoint::step)
-      .def_readonly("local_steps", &Checkpoint::local_steps);
+      .def_readonly("plan", &Checkpoint::plan, "The run's plan.")
+      .def_readonly("step", &Checkpoint::step, "The global step.")
+      .def_readonly("local_steps", &Checkpoint::local_steps,
+                    "The batches that the saving peer had processed.");
   module.def("save_checkpoint", &save, py::arg("folder"), py::arg("checkpoint"),
              py::arg("keep") = 2, py::call_guard<Unlocked>(),
-             "Writes it into the folder, removes all but the newest `keep`, and returns its file.");
+             "Saves the checkpoint in the folder, deletes all but the newest `keep`, and returns "
+             "its path.");
   module.def("load_newest_checkpoint", &load_newest, py::arg("folder"),
-             "The newest one that is whole; of newer ones that are not a UserWarning tells.");
+             "Loads the newest valid checkpoint, and warns about corrupt newer ones.");
 }
 
 }  // namespace
 
 void add_trainer(py::module_& module) {
   module.def("plan_for", &plan_with, py::arg("trained"), py::arg("mode") = "moshpit-sgd",
-             R"(A plan for this model with what fits the mode.
+             R"(Returns a RunPlan for this model, with the defaults of the mode.
 
-The mode is "moshpit-sgd" (local steps, averaged parameters), "collective" (gradients of one large
-batch, with target_batch=SAMPLES) or "outer" (local steps and an outer optimizer). Other fields of a
-RunPlan may follow: model="a name", steps=100. Without grid="4x4" the grid follows the number of
-peers. steps=100 are 100 averages with 16 batches between two: steps_for(plan, batches) converts,
-and 0 is without end. With members_to_begin=2 nobody begins before two are there.
+Modes:
+  "moshpit-sgd"  local SGD: peers make local steps and average their parameters
+  "collective"   peers average gradients to form one large batch; needs target_batch=SAMPLES
+  "outer"        DiLoCo: peers make local steps, and an outer optimizer applies the mean update
 
-As DiLoCo: plan_for(trained, "outer", period=500, outer_momentum=0.9, codec="int8").)");
+Any RunPlan field can follow as a keyword argument, for example:
+  steps=100      100 averaging steps, by default 16 batches apart. 0 means no limit, and
+                 steps_for(plan, batches) converts from batches.
+  min_peers=2    wait for two peers before training starts
+  grid="4x4"     a fixed grid; by default the grid adapts to the number of peers
+
+For DiLoCo: plan_for(trained, "outer", period=500, outer_lr=0.7, outer_momentum=0.9).)");
   add_checkpoints(module);
   py::class_<PythonTrainer>(module, "Trainer", R"(Trains a model together with the other peers.
 
-The peer that started the run begins with the model as it is, all others with what the run has
-learnt: that is downloaded here, which blocks for as long as it comes, and is given up when it comes
-no further for `patience` seconds, or four times as many once it has begun to. Before the run's
-first averaging step each waits here until as many are there as the plan's members_to_begin says.
+The run's first peer starts from its model as it is. Every other peer downloads the run's state in
+the constructor. The download is abandoned after `timeout` seconds without progress, or four times
+that once data has arrived; see has_state(). Before the run's first averaging step, the constructor
+also waits until plan.min_peers peers are present.
 
-The model is read and changed inside the functions of this class only. What its optimizer raises
-there they raise when they return, and Ctrl+C is heard then, too. In a collective run with overlap
-the model is ahead of the run's between batches, where the next step is likely to take it: save and
-judge it after finish(), or when the trainer is gone.
+The model is read and changed only inside the methods of this class. An exception from the
+optimizer, or Ctrl+C, is raised when the method returns. In collective mode with overlap, the model
+holds predicted weights between batches: save or evaluate it after finish(), or after deleting the
+trainer.
 
-A model that refers to its trainer is never freed, and neither is the peer.)")
-      .def(py::init<PythonPeer&, py::object, const Checkpoint*, Duration>(), py::keep_alive<1, 2>(),
-           py::arg("peer"), py::arg("model"), py::arg("checkpoint") = nullptr,
-           py::arg("patience") = 30.0)
+Do not keep a reference to the trainer in the model: neither they nor the peer would be freed.)")
+      .def(py::init(&make_trainer), py::keep_alive<1, 2>(), py::arg("peer"), py::arg("model"),
+           py::arg("checkpoint") = nullptr, py::arg_v("timeout", std::nullopt, "30.0"),
+           py::kw_only(), py::arg("patience") = std::nullopt,
+           "`timeout` is in seconds. `patience` is an alias of it.")
       .def("after_batch", &after_batch, py::arg("samples"), py::arg("loss") = std::nullopt,
-           R"(Call it instead of optimizer.step(), when the gradients of a batch are there.
+           R"(Call this after loss.backward(), instead of optimizer.step().
 
-Begins or applies an averaging step when one is due, and makes the optimizer's step when that is.
-Blocks only for an averaging step that is not settled plan.overlap batches after it began: for those
-who are in the middle of a batch, and until the deadlines of its rounds. Returns the reports of
-those that were applied just now: mostly none or one. With the loss of the batch others see how this
-peer does, as on the page of `moshpit watch INVITE`.)")
+`samples` is the batch size. If you pass `loss`, other peers and `moshpit watch INVITE` can show it.
+Steps the optimizer, and starts or applies an averaging step, when each is due. Returns a StepReport
+for each averaging step that was applied, usually none or one.
+
+Blocks only if an averaging step is still running plan.overlap batches after it started. It then
+waits for stragglers to finish their batch, and at most until the deadlines of its rounds.)")
       .def("within_batch", working(&Trainer::within_batch),
-           "Between parts of a batch whose gradients add up: averages if it is time, and waits for "
-           "nobody.")
+           "For gradient accumulation: call this between micro-batches. It averages when due and "
+           "never blocks.")
       .def("finished", reading(&Trainer::finished),
-           "Whether the run is over but for finish(), or the peer has left it.")
+           "Returns whether to end the training loop: only finish() remains, or the peer has left.")
       .def("finish", working(&Trainer::finish),
-           R"(The run's last steps, until the peers agree. Returns the last one's report.
+           R"(Runs the final averaging steps, until the peers agree, and returns the last report.
 
-Blocks for at most 60 s for those who are not there yet, and for the rounds. To leave a run that
-goes on, let go of the trainer and the peer instead.)")
+Waits up to 60 s for stragglers, plus the time of the rounds. To leave a run before it is over,
+delete the trainer and the peer instead.)")
       .def(
           "checkpoint",
           [](PythonTrainer& self) {
             return self.work([&] { return self.trainer().checkpoint(); });
           },
-          "The state of the run as this peer has it, for save_checkpoint().")
-      .def("has_state", reading(&Trainer::has_state),
-           "Whether what this peer has is a state of the run: not if nobody gave it one yet.")
-      .def("passed", reading(&Trainer::passed),
-           "How much of the run is over, from 0 to 1: for schedules of the learning rate.")
-      .def("steps_begun", reading(&Trainer::steps_begun), "Averaging steps: the run's clock.")
-      .def("local_steps", reading(&Trainer::local_steps), "Batches of this peer.")
+          "Returns this peer's copy of the run's state, for save_checkpoint().")
+      .def(
+          "has_state", reading(&Trainer::has_state),
+          "Returns whether this peer has the run's state. False until a late peer has received it.")
+      .def("progress", reading(&Trainer::passed),
+           "Returns the fraction of the run that is done, from 0 to 1, for learning rate "
+           "schedules. It is 0 if plan.steps is 0.")
+      .def("passed", reading(&Trainer::passed), "Alias of progress().")
+      .def("steps_begun", reading(&Trainer::steps_begun),
+           "Returns the global step: the number of averaging steps started.")
+      .def("local_steps", reading(&Trainer::local_steps),
+           "Returns the number of batches that this peer has processed.")
       .def("dropped", reading(&Trainer::dropped),
-           "Batches whose gradients were not finite, and parameters that were not.");
+           "Returns how often gradients or parameters were dropped for NaN or infinite values.");
 }
 
 }  // namespace moshpit

@@ -1,7 +1,7 @@
-"""Train one model on many machines that are slow, unequal, badly connected and bound to disappear.
+"""Train one model on many machines that are unequal, badly connected and may disappear.
 
-A Peer takes part in a run, a Trainer trains a model together with the others, and a TorchModel is a
-module of PyTorch with its optimizer, as a Trainer takes them: examples/04_pytorch.py.
+A Peer connects this process to a run. A TorchModel wraps a PyTorch module and its optimizer, and a
+Trainer trains it together with the other peers. See examples/04_pytorch.py for a complete script.
 """
 
 from typing import TYPE_CHECKING
@@ -24,7 +24,9 @@ __all__ = [
 
 
 class Error(Exception):
-    """What is impossible, and what to do about it. A peer that fails is none: reports name it.
+    """An operation failed. The message names the cause and the fix.
+
+    The failure of another peer during training is not an error: it is listed in RoundReport.lost.
 
     `code` is "invalid_argument", "refused", "unreachable", "address_in_use", "incompatible",
     "bad_data", "io" or "cancelled".
@@ -39,7 +41,7 @@ class Error(Exception):
 
 
 def __getattr__(name: str) -> object:
-    """Only who asks for them needs PyTorch, and Transformers."""
+    """Imports these classes on first use, so that PyTorch and Transformers stay optional."""
     if name == "SharedFolder":
         from moshpit.shared_folder import SharedFolder
         return SharedFolder

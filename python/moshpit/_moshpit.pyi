@@ -1,4 +1,4 @@
-"""Types of the binding. What its functions do is in their docstrings: help(moshpit.Peer)."""
+"""Type stubs of the extension module. For documentation, see help(moshpit.Peer) and so on."""
 
 from os import PathLike
 from typing import Any, List, Literal, Optional, TypedDict, Union
@@ -23,14 +23,16 @@ class RunPlan:
     changes: int
     frozen: int
     steps: int
-    members_to_begin: int
+    min_peers: int
+    members_to_begin: int  # alias of min_peers
     period: int
     period_time: float
     overlap: int
     slow_momentum: float
     target_batch: float
     state_every: int
-    outer_rate: float
+    outer_lr: float
+    outer_rate: float  # alias of outer_lr
     outer_momentum: float
     seed: int
     weight_limit: float
@@ -129,7 +131,7 @@ def load_newest_checkpoint(folder: _Path) -> Checkpoint: ...
 
 class Trainer:
     def __init__(self, peer: Peer, model: TrainedModel, checkpoint: Optional[Checkpoint] = None,
-                 patience: float = 30.0) -> None: ...
+                 timeout: float = 30.0, *, patience: float = ...) -> None: ...
     def after_batch(self, samples: float,
                     loss: Optional[float] = None) -> List[StepReport]: ...
     def within_batch(self) -> Optional[StepReport]: ...
@@ -137,7 +139,8 @@ class Trainer:
     def finish(self) -> StepReport: ...
     def checkpoint(self) -> Checkpoint: ...
     def has_state(self) -> bool: ...
-    def passed(self) -> float: ...
+    def progress(self) -> float: ...
+    def passed(self) -> float: ...  # alias of progress()
     def steps_begun(self) -> int: ...
     def local_steps(self) -> int: ...
     def dropped(self) -> int: ...

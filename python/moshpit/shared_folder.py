@@ -1,4 +1,4 @@
-"""SharedFolder: where machines that come and go find their run again."""
+"""SharedFolder: lets spot instances find, resume or start a run through a shared folder."""
 
 import os
 import pathlib
@@ -14,7 +14,7 @@ from moshpit._moshpit import (
 
 
 class SharedFolder:
-    """A folder that all machines see, as of NFS: each runs the same script, whenever it comes.
+    """A folder that all machines share, such as on NFS. Every machine runs the same script:
 
     folder = moshpit.SharedFolder("/shared/my-run")
     peer, checkpoint = folder.take_part(plan)
@@ -25,13 +25,13 @@ class SharedFolder:
         folder.keep(trainer)
     folder.finish(trainer)
 
-    The plan counts where the folder is new: to train anew, or with another plan, take another one.
-    Whoever can read the folder can join the run. A machine that was cut off from it for long, while
-    others went on, leaves: then finish() is an Error, and the script is to be started again.
+    A folder keeps its first plan, so use a new folder for a new run. Anyone who can read the folder
+    can join the run. If a machine loses access to the folder for so long that the others restart
+    the run without it, its peer leaves and finish() raises Error: restart the script.
     """
 
     def __init__(self, folder: Union[str, "os.PathLike[str]"], refresh: float = 20.0) -> None:
-        """Peers write every `refresh` seconds that they are there; after five times none is."""
+        """Peers write a heartbeat every `refresh` seconds. The timeout is five times that."""
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True, exist_ok=True)
         self._sign = self.folder / "invite"  # with the run's id and the time: a sign of life
@@ -43,10 +43,10 @@ class SharedFolder:
         self._seen_again = 0  # so many times without a change
 
     def take_part(self, plan: RunPlan, **options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
-        """Joins the run of this folder, goes on with it if all others are gone, or starts it.
+        """Joins the folder's run, resumes it if all its peers are gone, or starts it.
 
-        Returns the peer, and the checkpoint that its Trainer begins with. The options are those of
-        Peer.start_run(); without any, other machines reach this one at any port.
+        Returns the peer, and the checkpoint (or None) to pass to Trainer. The options are those of
+        Peer.start_run(). By default the peer listens on a free port of all interfaces.
         """
         if not {"listen", "advertise", "outbound_only"} & options.keys():
             options["listen"] = "0.0.0.0:0"
@@ -64,7 +64,7 @@ class SharedFolder:
                     self._lock.unlink(missing_ok=True)
 
     def keep(self, trainer: Trainer, every: float = 60.0) -> None:
-        """Saves a checkpoint now and then, for when all are gone. One peer does so for all."""
+        """Call this after each batch. One peer saves a checkpoint every `every` seconds."""
         peer = self._peer() if self._peer else None
         due = time.monotonic() - self._kept_at >= every
         if peer is None or not due or not trainer.has_state():
@@ -74,7 +74,7 @@ class SharedFolder:
             self._save(trainer.checkpoint())
 
     def finish(self, trainer: Trainer) -> None:
-        """trainer.finish(); and what the run ended with is the last checkpoint of the folder."""
+        """Calls trainer.finish() and makes sure that the final state is saved in the folder."""
         trainer.finish()
         peer = self._peer() if self._peer else None
         last = trainer.checkpoint()
@@ -170,11 +170,12 @@ class SharedFolder:
             try:
                 sign = _text_of(self._sign)
                 if sign and peer.run not in sign:
-                    warnings.warn("The run of this folder went on without this machine.")
+                    warnings.warn("The other machines restarted this folder's run, so this peer "
+                                  "leaves. Restart the script to rejoin.")
                     return peer.leave()
                 self._give_sign(peer)
             except OSError as error:
-                warnings.warn(f"This machine can give no sign of life: {error}")
+                warnings.warn(f"Cannot write the heartbeat to the shared folder: {error}")
             del peer  # or it would stay in the run for as long as this thread sleeps
 
     def _give_sign(self, peer: Peer) -> None:

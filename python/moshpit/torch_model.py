@@ -1,4 +1,4 @@
-"""TorchModel: a module of PyTorch and its optimizer, as a Trainer takes them."""
+"""TorchModel: wraps a PyTorch module and its optimizer for a Trainer."""
 
 import hashlib
 import types
@@ -14,23 +14,24 @@ from moshpit import Error, TrainedModel, Trainer
 
 
 class TorchModel(TrainedModel):
-    """Train the module as ever, with trainer.after_batch() instead of optimizer.step().
+    """Wraps a module and its optimizer. Call trainer.after_batch() instead of optimizer.step().
 
-    The peers average the parameters that require gradients; the buffers of floats, as the
-    statistics of batch normalisation, and its count if it has no momentum; and what the optimizer
-    remembers. That may be any optimizer that remembers nothing but zeros before its first step:
-    SGD, Adam, AdamW, RAdam, RMSprop, Adadelta, Adagrad. With average_moments=False it stays with
-    each peer: then any optimizer will do, and with Adam a third of the bytes travel. Collective
-    runs refuse that. In outer runs it never travels, and average_moments=False only lets the peers
-    have different optimizers.
+    The peers average the parameters that require gradients, the floating-point buffers (such as
+    BatchNorm's running statistics, and its batch count if its momentum is None), and the optimizer
+    state. The optimizer state must start at zero, as in SGD, Adam, AdamW, RAdam, RMSprop, Adadelta
+    and Adagrad.
 
-    Frozen parameters do not travel, so that who fine-tunes a large model with LoRA averages the few
-    that it adds. Freeze before you make this object. All peers load the same weights, and whoever
-    brings others is refused; plan_for(model, frozen=0) lets them differ, as where some peers hold
-    them quantised, or in float16.
+    With average_moments=False the optimizer state stays local. Then any optimizer works, and Adam
+    sends a third of the bytes. Collective mode does not allow this. Outer mode never sends the
+    optimizer state, so there the option only lets peers use different optimizers.
 
-    The module may be on a GPU. Its tensors are copied to main memory and back around averaging
-    steps, and in a collective run the gradients of each batch.
+    Frozen parameters are not sent, so fine-tuning with LoRA averages only the adapters. Freeze
+    parameters before you create this object. A peer whose frozen weights differ from the run's is
+    refused. Use plan_for(model, frozen=0) to allow that, for example if some peers hold them
+    quantized or in float16.
+
+    The module may be on a GPU. Its tensors are copied to the CPU and back around averaging steps.
+    In collective mode, the gradients of every batch are copied too.
     """
 
     def __init__(self, module: torch.nn.Module, optimizer: Optimizer,
@@ -44,11 +45,11 @@ class TorchModel(TrainedModel):
         self._trained = {name for name, parameter in module.named_parameters()
                          if parameter.requires_grad}
         if not self._trained:
-            raise Error("invalid_argument", "All parameters of this module are frozen: there is "
-                                            "nothing to train.")
+            raise Error("invalid_argument", "All parameters of this module are frozen "
+                                            "(requires_grad=False): there is nothing to train.")
         if not set(module.parameters()).issuperset(self._optimized()):
-            raise Error("invalid_argument", "The optimizer has parameters that are not of this "
-                                            "module: give it module.parameters().")
+            raise Error("invalid_argument", "The optimizer has parameters that do not belong to "
+                                            "this module: create it from module.parameters().")
         if not average_moments:
             self.own_memory = np.ones(1, np.float32)  # is zero when the optimizer is to forget
         self._statistics = [name for name, _ in module.named_buffers()
@@ -58,29 +59,32 @@ class TorchModel(TrainedModel):
 
     @property
     def frozen(self) -> int:
-        """A number that other frozen weights would hardly have, or another kind of optimizer."""
+        """A fingerprint of the frozen weights, and of the optimizer's type if its state is sent."""
         # PEFT keeps what it trains a copy of, and that may be a classifier drawn at random.
         frozen = [parameter for name, parameter in self.module.named_parameters()
                   if name not in self._trained and ".original_module." not in name]
         return _fingerprint(type(self.optimizer).__name__ if self._average_moments else "", frozen)
 
     def optimizer_step(self) -> None:
+        """Steps the optimizer. The Trainer calls this."""
         for parameter in self.module.parameters():
             if not parameter.requires_grad:
                 parameter.grad = None  # with one, if only of zeros, it would decay
         self._step()
 
     def step_with(self, trainer: Trainer, samples: float) -> None:
-        """From now on optimizer.step() is trainer.after_batch(samples): for loops of others.
+        """Makes optimizer.step() call trainer.after_batch(samples), for a framework's own loop.
 
-        Give the optimizer to Lightning or whatever trains the module, stop it when
-        trainer.finished(), and call trainer.finish() then. For transformers.Trainer there is
-        moshpit.TransformersCallback.
+        Give the optimizer to the framework, such as Lightning. Stop it when trainer.finished() is
+        true, then call trainer.finish(). For transformers.Trainer, use TransformersCallback.
         """
         self.step_by(weakref.ref(trainer), samples)  # the trainer keeps this object, and the peer
 
     def step_by(self, trainer: Callable[[], Optional[Trainer]], samples: float) -> None:
-        """The same for whatever trainer() returns at each step. None: the optimizer's own step."""
+        """Like step_with(), but calls trainer() at each step to get the Trainer.
+
+        While it returns None, optimizer.step() is a plain local step.
+        """
         self._own_step = self._own_step or self.optimizer.step
 
         def step(_: Optimizer, closure: Optional[Callable[[], object]] = None) -> object:
@@ -133,9 +137,9 @@ class TorchModel(TrainedModel):
             if name in self._trained:
                 parameters.append(parameter)
             elif parameter.requires_grad:
-                raise Error("invalid_argument", f"{name} was frozen when the peers agreed on what "
-                                                "to average: freeze it again, or thaw it before "
-                                                "you make the TorchModel.")
+                raise Error("invalid_argument", f"{name} was frozen when the TorchModel was "
+                                                "created: freeze it again, or unfreeze it before "
+                                                "you create the TorchModel.")
         return parameters
 
     def _optimized(self) -> List[Tensor]:
@@ -182,10 +186,10 @@ class TorchModel(TrainedModel):
                 if name == "step":
                     tensor.zero_()
                 elif tensor.any():
-                    raise Error("invalid_argument", f"{type(self.optimizer).__name__} remembers "
-                                                    "more than zeros before its first step, which "
-                                                    "peers cannot share: use SGD, Adam, AdamW or "
-                                                    "their like, or average_moments=False.")
+                    raise Error("invalid_argument",
+                                f"{type(self.optimizer).__name__} starts with non-zero optimizer "
+                                "state, which peers cannot average: use an optimizer such as SGD, "
+                                "Adam or AdamW, or pass average_moments=False.")
 
     def _step(self) -> None:
         (self._own_step or self.optimizer.step)()
@@ -248,5 +252,6 @@ def _refuse_replicas() -> None:
     is_one_of_many = torch.distributed.is_available() and torch.distributed.is_initialized() and \
         torch.distributed.get_world_size() > 1
     if is_one_of_many:
-        raise Error("invalid_argument", "torch.distributed has several processes here: let each "
-                                        "GPU be a peer of its own instead, without torchrun.")
+        raise Error("invalid_argument", "moshpit does not work inside a torch.distributed group "
+                                        "of several processes: run one peer per GPU, without "
+                                        "torchrun.")

@@ -1,41 +1,47 @@
-"""TrainedModel: what is trained, as a Trainer sees it."""
+"""TrainedModel: the interface between a model and a Trainer."""
 
 import numpy as np
 from numpy.typing import NDArray
 
 
 class TrainedModel:
-    """Arrays of float32, and one step of an optimizer: derive from it for a framework of your own.
+    """A model as flat float32 arrays plus an optimizer step. Subclass it for another framework.
 
-    The arrays stay the same ones as long as the model is trained, and all peers of a run have the
-    same lengths.
+    Keep the same array objects for as long as the model is trained. Their lengths must be equal on
+    all peers. Only `parameters` and `gradients` are required.
+
+    Attributes:
+        parameters: The trainable parameters.
+        gradients: The gradients of a batch's mean loss; as long as `parameters`.
+        statistics: Buffers to average, such as BatchNorm's running statistics.
+        optimizer_state: Optimizer state to average, such as Adam's moments.
+        own_memory: Optimizer state that stays local. It is zeroed when this peer restarts from the
+            mean.
+        divides_by_state: True if the optimizer divides by its state, as Adam does. Such state
+            cannot be sent as fp16 or int8.
+        frozen: A fingerprint (1 to 2**64 - 1) of what is not sent but must be equal on all peers,
+            such as frozen layers. 0 if there is none.
     """
 
     parameters: NDArray[np.float32]
-    gradients: NDArray[np.float32]  # as long as the parameters: of the mean loss of a batch
-    # Of the data, as batch normalisation keeps them.
+    gradients: NDArray[np.float32]
     statistics: NDArray[np.float32] = np.empty(0, np.float32)
-    # What the optimizer remembers from step to step, as the moments of Adam.
     optimizer_state: NDArray[np.float32] = np.empty(0, np.float32)
-    # What it remembers and keeps to itself: set to zero where training begins anew from the mean.
     own_memory: NDArray[np.float32] = np.empty(0, np.float32)
-    # Whether a step divides by some of that: then it does not travel as fp16 or int8.
     divides_by_state = False
-    # What must be alike and does not travel, as the frozen layers of a pretrained model: a number
-    # made from it, from 1 to 2**64 - 1, the same at all peers. 0: there is no such thing.
     frozen = 0
 
     def optimizer_step(self) -> None:
-        """Changes the parameters and the optimizer's state by what lies in the gradients."""
+        """Updates `parameters` and the optimizer state from `gradients`."""
         raise NotImplementedError
 
     def fetch(self, part: str) -> None:
-        """For a model whose memory is elsewhere: copies it into the array of this name."""
+        """Copies the model's values into the array named `part`, if they live elsewhere (a GPU)."""
 
     def store(self, part: str) -> None:
-        """The same, back again."""
+        """Copies the array named `part` back into the model; the reverse of fetch()."""
 
     def gradients_are_finite(self) -> bool:
-        """Whether the batch counts; called for each one."""
+        """Called for each batch. The batch is dropped if this returns False."""
         self.fetch("gradients")
         return bool(np.isfinite(self.gradients).all())

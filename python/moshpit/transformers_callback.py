@@ -12,14 +12,14 @@ from moshpit import Checkpoint, Error, Peer, TorchModel, Trainer
 
 
 class TransformersCallback(TrainerCallback):
-    """transformers.Trainer trains as ever, and with the others of the peer's run until that ends.
+    """Makes transformers.Trainer train together with the other peers until the run ends.
 
-    together = moshpit.TransformersCallback(peer, moshpit.TorchModel(model, optimizer), arguments)
-    transformers.Trainer(model, arguments, train_dataset=data, callbacks=[together],
-                         optimizers=(optimizer, together.linear_schedule())).train()
+    callback = moshpit.TransformersCallback(peer, moshpit.TorchModel(model, optimizer), args)
+    transformers.Trainer(model, args, train_dataset=data, callbacks=[callback],
+                         optimizers=(optimizer, callback.linear_schedule())).train()
 
-    Give the arguments a seed of their own on each machine, or all see the same batches, and more
-    epochs than the run lasts. `checkpoint` is what moshpit.Trainer begins with.
+    Give each machine its own seed in `args`, or all will see the same batches. Set more epochs than
+    the run lasts. `checkpoint` is passed on to moshpit.Trainer.
     """
 
     def __init__(self, peer: Peer, trained: TorchModel, args: TrainingArguments,
@@ -35,7 +35,7 @@ class TransformersCallback(TrainerCallback):
         trained.step_by(lambda: getattr(me(), "trainer", None), batch)
 
     def linear_schedule(self) -> LambdaLR:
-        """The rate falls to zero with the run, and not with the steps of this machine."""
+        """Returns a scheduler that decays the learning rate to zero with the run's progress."""
         self._schedule = LambdaLR(self.trained.optimizer, lambda _: self._left())
         return self._schedule
 
@@ -45,8 +45,8 @@ class TransformersCallback(TrainerCallback):
         own = self.trained.optimizer
         if optimizer is not None and getattr(optimizer, "optimizer", optimizer) is not own:
             raise Error("invalid_argument", "This transformers.Trainer has its own optimizer: "
-                                            "give it that of the TorchModel, as optimizers="
-                                            "(optimizer, together.linear_schedule()).")
+                                            "give it the TorchModel's, with "
+                                            "optimizers=(optimizer, callback.linear_schedule()).")
         own.load_state_dict(own.state_dict())  # to where the model is by now
         self.trainer = None  # one at a time
         self.trainer = Trainer(self.peer, self.trained, checkpoint=self.checkpoint)
@@ -71,9 +71,9 @@ class TransformersCallback(TrainerCallback):
                      control: TrainerControl, **_: Any) -> None:
         self.on_step_end(args, state, control)
         if self.trainer and self.peer.plan.steps > 0:
-            warnings.warn(f"The run is at {self.trainer.passed():.0%}, and goes on without this "
-                          "machine: what it has now is not the result. Give it more epochs.")
+            warnings.warn(f"Training stopped on this machine at {self.trainer.progress():.0%} of "
+                          "the run, so its model is not the final one. Give it more epochs.")
         self.trainer = None
 
     def _left(self) -> float:
-        return 1 - self.trainer.passed() if self.trainer else 1
+        return 1 - self.trainer.progress() if self.trainer else 1

@@ -84,7 +84,7 @@ class Averaging(Test):
     def test_what_is_impossible_is_an_error(self):
         peer = moshpit.Peer.start_run(moshpit.RunPlan(elements=2))
         self.assert_error("invalid_argument", "averages 2", peer.average([1, 2, 3]).wait)
-        self.assert_error("invalid_argument", "not finite", peer.average([1, np.nan]).wait)
+        self.assert_error("invalid_argument", "NaN or infinite", peer.average([1, np.nan]).wait)
         address = peer.snapshot().addresses[0]
         self.assert_error("address_in_use", address.split(":")[1], moshpit.Peer.start_run,
                           moshpit.RunPlan(elements=2), listen=address)
@@ -92,7 +92,7 @@ class Averaging(Test):
         self.assert_error("invalid_argument", "invite", moshpit.Peer.join_run, "moshpit1:x")
         self.assert_error("invalid_argument", "'fp32', 'fp16'", moshpit.RunPlan, codec="fp8")
         self.assert_error("invalid_argument", "", moshpit.RunPlan, grid="3x4")
-        self.assert_error("invalid_argument", "bytes a second", moshpit.Peer.start_run,
+        self.assert_error("invalid_argument", "bytes per second", moshpit.Peer.start_run,
                           moshpit.RunPlan(elements=2), bandwidth="1/1")
         self.assert_error("io", "", moshpit.load_newest_checkpoint, "/nowhere")
         peer.leave()
@@ -103,6 +103,7 @@ class Averaging(Test):
                       lambda: moshpit.Peer.leave(None), lambda: moshpit.StepHandle.wait(None)):
             self.assertRaises((AttributeError, TypeError), wrong)
         self.assertRaisesRegex(TypeError, "steps cannot be 3.0", moshpit.RunPlan, steps=3.0)
+        self.assertRaisesRegex(AttributeError, "Unknown argument 'lr'", moshpit.RunPlan, lr=1)
 
     def test_an_invite_is_not_printed(self):
         invite = moshpit.Peer.start_run(moshpit.RunPlan(elements=2)).invite()
@@ -190,7 +191,7 @@ class Training(Test):
         line.optimizer_step = lambda: 1 / 0
         self.assertRaises(ZeroDivisionError, trainer.after_batch, 1)
         line.optimizer_step = lambda: trainer.after_batch(1)
-        self.assert_error("invalid_argument", "waits", trainer.after_batch, 1)
+        self.assert_error("invalid_argument", "from a callback", trainer.after_batch, 1)
         line.optimizer_step = trainer.passed
         trainer.after_batch(1)
         self.assertEqual(trainer.local_steps(), 3)
@@ -225,6 +226,52 @@ class Training(Test):
         for wrong in (np.zeros(2), [0, 0], np.zeros(4, np.float32)[::2], constant):
             line.parameters = wrong
             self.assert_error("invalid_argument", "float32", moshpit.Trainer, peer, line)
+
+
+class Aliases(Test):
+    FIELDS = (("min_peers", "members_to_begin", 3), ("outer_lr", "outer_rate", 0.25))
+    PLAN_MAKERS = (moshpit.RunPlan, lambda **fields: moshpit.plan_for(Line(), "outer", **fields))
+
+    def test_both_names_of_a_plan_field_mean_the_same(self):
+        for name, alias, value in self.FIELDS:
+            for given in (name, alias):
+                assigned = moshpit.RunPlan()
+                setattr(assigned, given, value)
+                for plan in (assigned, *(make(**{given: value}) for make in self.PLAN_MAKERS)):
+                    self.assertEqual((getattr(plan, name), getattr(plan, alias)), (value, value))
+                    self.assertIn(f"{name}={value}", repr(plan))
+                    self.assertNotIn(alias, repr(plan))
+
+    def test_giving_both_names_is_an_error(self):
+        for name, alias, value in self.FIELDS:
+            for make in self.PLAN_MAKERS:
+                with self.assertRaisesRegex(TypeError, f"{name} and {alias} .* only {name}"):
+                    make(**{name: value, alias: value})
+        peer = moshpit.Peer.start_run(moshpit.plan_for(Line()))
+        with self.assertRaisesRegex(TypeError, "timeout and patience .* only timeout"):
+            moshpit.Trainer(peer, Line(), timeout=1, patience=1)
+        with self.assertRaisesRegex(TypeError, "timeout and patience"):
+            moshpit.Trainer(peer, Line(), None, 1, patience=1)
+
+    def test_the_timeout_ends_the_wait_for_a_state(self):
+        """The first peer has no Trainer, so it never offers a state."""
+        for name in ("timeout", "patience"):
+            first, second = pair(moshpit.plan_for(Line(), grid="2"))
+            watchdog = threading.Timer(20, second.leave)  # before the default timeout
+            watchdog.start()
+            self.addCleanup(watchdog.cancel)
+            moshpit.Trainer(second, Line(), **{name: 0.1})
+            self.assertFalse(second.has_left(), name)
+            first.leave()
+
+    def test_progress_is_passed(self):
+        line = Line()
+        peer = moshpit.Peer.start_run(moshpit.plan_for(line, period=1, overlap=0, steps=5))
+        trainer = moshpit.Trainer(peer, line)
+        for _ in range(2):
+            trainer.after_batch(1)
+        self.assertTrue(0 < trainer.progress() < 1)
+        self.assertEqual(trainer.progress(), trainer.passed())
 
 
 PREAMBLE = """

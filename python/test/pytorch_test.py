@@ -234,10 +234,10 @@ class TorchModel(Test):
 
     def test_what_cannot_be_shared_is_refused(self):
         network = small_network()
-        self.assert_error("invalid_argument", "not of this module", moshpit.TorchModel, network,
-                          OPTIMIZERS["sgd"](small_network().parameters()))
-        self.assert_error("invalid_argument", "Rprop remembers", moshpit.TorchModel, network,
-                          torch.optim.Rprop(network.parameters()))
+        self.assert_error("invalid_argument", "do not belong to this module", moshpit.TorchModel,
+                          network, OPTIMIZERS["sgd"](small_network().parameters()))
+        self.assert_error("invalid_argument", "Rprop starts with non-zero", moshpit.TorchModel,
+                          network, torch.optim.Rprop(network.parameters()))
         network.requires_grad_(False)
         self.assert_error("invalid_argument", "nothing to train", moshpit.TorchModel, network,
                           OPTIMIZERS["sgd"](network.parameters()))
