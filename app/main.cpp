@@ -13,18 +13,15 @@ int main(int argc, char** argv) {
   std::vector<std::string> given(argv + 1, argv + argc);
   if (moshpit::is_lab_command(given)) return moshpit::hand_over_to_lab(std::move(given));
   CLI::App program(
-      "moshpit trains one model on many machines that are slow, unequal and bound to disappear.\n"
-      "No machine matters more than another.");
+      "moshpit trains one model on many unequal, unreliable machines, without a coordinator.");
   program.footer(
       "Examples:\n"
-      "  moshpit demo                      eight processes train together; two are killed, one "
-      "joins\n"
-      "  moshpit run --data fashion-mnist  start a run; prints the command that joins it\n"
-      "  moshpit join INVITE               take part in it, from any machine that reaches this "
-      "one\n"
-      "  moshpit status INVITE             who takes part and how far they are\n"
-      "  moshpit watch INVITE              the same as it goes, in a browser\n"
-      "  moshpit simulate averaging        how fast peers come to the mean, and who else would");
+      "  moshpit demo                      train with 8 local processes; 2 are killed, 1 joins\n"
+      "  moshpit run --data fashion-mnist  start a run and print its invite\n"
+      "  moshpit join INVITE               join that run from another terminal or machine\n"
+      "  moshpit status INVITE             list the peers and their progress\n"
+      "  moshpit watch INVITE              follow the run in a browser\n"
+      "Run 'moshpit COMMAND --help' for the options of a command.");
   program.name("moshpit");
   moshpit::Layers layers;
   int exit_code = 0;

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "app/commands/run.hpp"
+#include "app/options/aliases.hpp"
 #include "app/options/layers.hpp"
 #include "app/system/output.hpp"
 
@@ -32,9 +33,10 @@ int show(const CLI::App& command, const Layers& layers, const ParticipationOptio
       completed(options.settings, settings_given(command), options.training.batch);
   for (const CLI::Option* option : settable_options(command)) {
     const std::string name = option->get_lnames().front();
-    const std::string value = value_of(*option, name, settings);
+    const std::string key = original_name(name);
+    const std::string value = value_of(*option, key, settings);
     const std::string source = layers.source(name);
-    output.event({{"event", "setting"}, {"name", name}, {"value", value}, {"source", source}});
+    output.event({{"event", "setting"}, {"name", key}, {"value", value}, {"source", source}});
     output.say(fmt::format("{:<20} {:<24} {}", name, value, source));
   }
   return 0;
@@ -43,14 +45,18 @@ int show(const CLI::App& command, const Layers& layers, const ParticipationOptio
 }  // namespace
 
 void declare_config(CLI::App& program, const Layers& layers, int& exit_code) {
-  CLI::App* config = program.add_subcommand("config", "What the options of a run are");
+  CLI::App* config = program.add_subcommand("config", "Inspect the configuration");
   config->require_subcommand(1);
-  config->footer("Example: moshpit config show --rate 0.1");
-  CLI::App* command = config->add_subcommand(
-      "show", "Each option of 'moshpit run', its value, and where that came from");
+  config->footer(
+      "Example:\n"
+      "  moshpit config show --lr 0.1");
+  CLI::App* command =
+      config->add_subcommand("show", "Print the value and source of each option of 'moshpit run'");
   const auto options = std::make_shared<RunOptions>();
   declare_run_options(*command, *options);
-  command->footer("Example: moshpit config show RUN.toml --set rate=0.1");
+  command->footer(
+      "Example:\n"
+      "  moshpit config show RUN.toml --set lr=0.1");
   declare_layers(*command, options->file);
   command->callback([command, &layers, options, &exit_code] {
     exit_code = show(*command, layers, options->participation);

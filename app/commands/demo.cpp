@@ -19,8 +19,8 @@ int run_demo(const DemoOptions& options) {
   if (options.check_averaging && options.peers > grid->places()) {
     return output.fail(
         Error(ErrorCode::invalid_argument,
-              fmt::format("The grid {} has no place for each of {} peers, so they do not come to "
-                          "their mean in one step: take a larger one, as --grid 8x8.",
+              fmt::format("The grid {} is too small for {} peers to reach their mean in one "
+                          "averaging step. Use a larger one, such as --grid 8x8.",
                           options.grid, options.peers)));
   }
   Demo demo(options, output, interrupt);
@@ -32,38 +32,39 @@ int run_demo(const DemoOptions& options) {
 void declare_demo(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<DemoOptions>();
   CLI::App* command = program.add_subcommand(
-      "demo", "Train with processes on this machine; kill two, let one join");
-  command->add_option("--peers", options->peers, "Processes")
+      "demo", "Train with local processes, while two are killed and one joins");
+  command->add_option("--peers", options->peers, "Number of peer processes")
       ->capture_default_str()
       ->check(CLI::Range(1, 64));
-  command->add_option("--steps", options->steps, "Local steps of all peers together")
+  command->add_option("--steps", options->steps, "Optimizer steps, summed over all peers")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
   command->add_option("--period", options->period, "Local steps between averaging steps")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
-  command->add_option(
-      "--data", options->data,
-      "Folder of IDX files (the MNIST format, .gz or not); without it, drawn digits");
+  command->add_option("--data", options->data,
+                      "Folder of MNIST (IDX) files, gzipped or not (default: synthetic digits)");
   command
       ->add_option("--kill-after", options->kill_after,
-                   "Share of the run after which a peer is killed; after twice that: the first "
-                   "one; 0: nobody")
+                   "Kill one peer after this fraction of the run, and the first peer after twice "
+                   "that; 0 kills none")
       ->capture_default_str()
       ->check(number_from(0.0, 0.5));
   declare_codec(*command, options->codec);
-  command->add_option("--grid", options->grid, "Grid of the run, as 8, 3x3 or 2x2x2")
+  command->add_option("--grid", options->grid, "Grid, such as 8, 3x3 or 2x2x2")
       ->capture_default_str();
-  command->add_flag("--check-averaging", options->check_averaging,
-                    "Average random vectors once instead of training, and compare with their mean");
-  command->add_flag("--unequal-weights", options->unequal_weights,
-                    "With --check-averaging: peer i weighs 1 + i");
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag(
+      "--check-averaging", options->check_averaging,
+      "Instead of training, average random vectors once and compare with their true mean");
+  command
+      ->add_flag("--unequal-weights", options->unequal_weights,
+                 "With --check-averaging: peer i has weight 1 + i")
+      ->group("");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
       "Examples:\n"
       "  moshpit demo --data fashion-mnist\n"
-      "  moshpit demo --peers 1 --kill-after 0             the baseline: as many samples, one "
-      "process\n"
+      "  moshpit demo --peers 1 --kill-after 0   single-process baseline\n"
       "  moshpit demo --check-averaging --peers 9 --grid 3x3");
   command->callback([options, &exit_code] { exit_code = run_demo(*options); });
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "app/commands/commands.hpp"
+#include "app/options/help.hpp"
 #include "app/options/layers.hpp"
 #include "app/system/folder_lock.hpp"
 #include "app/training/way_back.hpp"
@@ -31,7 +32,7 @@ Result<RunSettings> agreed_settings(const ParticipationOptions& options, const R
   }
   if (conflict.empty()) return settings;
   return Error(ErrorCode::incompatible,
-               "This run's " + conflict + ": leave your settings out to take part with its own.");
+               "This run's " + conflict + ". Remove your setting to join with the run's.");
 }
 
 // Goes on as the program with LibTorch if the run trains what this one cannot. Only whoever may
@@ -60,9 +61,7 @@ int take_part_in(const JoinOptions& options) {
   auto invite = Invite::parse(options.invite);
   if (!invite) return output.fail(invite.error());
   if (was_in(invite->run, options.participation.peer.identity)) {
-    output.say(
-        "going back to the run that this machine was in: while nobody answers it waits, for 90 s "
-        "at most");
+    output.say("Rejoining this peer's previous run; waiting up to 90 s for an answer.");
   }
   return join_run(options.participation, *std::move(invite), std::nullopt, output, interrupt);
 }
@@ -70,9 +69,7 @@ int take_part_in(const JoinOptions& options) {
 // Of the options that a run is started with, those that say something else here.
 void declare_what_the_run_has(CLI::App& command) {
   const auto mark = [&command](const std::string& name) {
-    command.get_option("--" + name)
-        ->group("Of the run, which has them already: another value is refused")
-        ->default_str("");
+    command.get_option("--" + name)->group(set_by_the_run)->default_str("");
   };
   for (const RunSetting& one : run_settings()) mark(one.name);
   for (const PlanOption& one : plan_options()) mark(one.name);
@@ -121,8 +118,10 @@ int join_run(ParticipationOptions options, Invite invite, std::optional<Checkpoi
 
 void declare_join(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<JoinOptions>();
-  CLI::App* command = program.add_subcommand("join", "Take part in a run");
-  command->add_option("invite", options->invite, "As printed by 'moshpit run' or any peer")
+  CLI::App* command = program.add_subcommand("join", "Join a run and train");
+  command
+      ->add_option("invite", options->invite,
+                   "The run's invite, printed by 'moshpit run' or any peer")
       ->required();
   declare_plan_options(*command, options->participation.plan);
   declare_participation(*command, options->participation);
@@ -130,7 +129,7 @@ void declare_join(CLI::App& program, int& exit_code) {
   command->footer(
       "Examples:\n"
       "  moshpit join moshpit1:AbCd... --data fashion-mnist\n"
-      "  moshpit join moshpit1:AbCd... --outbound-only   from behind a firewall");
+      "  moshpit join moshpit1:AbCd... --outbound-only   from behind NAT or a firewall");
   declare_layers(*command, options->file);
   command->callback([options, &exit_code] { exit_code = take_part_in(*options); });
 }

@@ -37,7 +37,7 @@ std::vector<std::string> member_table(const Grid& grid, const std::vector<Member
   const bool with_place = grid.dimensions() > 1;  // on one dimension all meet all
   std::vector<std::string> lines{
       fmt::format("peer      step  local steps    loss{}  {:14}  address",
-                  with_place ? "  meets at" : "", "state")};
+                  with_place ? "  group   " : "", "state hash")};
   for (const MemberStatus& member : members) {
     const auto lost = lost_in(member, members);
     lines.push_back(line_of(member, with_place) +

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "app/options/aliases.hpp"
 #include "app/options/number_range.hpp"
 #include "app/system/known_host.hpp"
 #include "app/training/isolation.hpp"
@@ -21,15 +22,17 @@ void declare_bandwidth_limit(CLI::App& command, BandwidthLimit& limit, const std
     if (!parsed) throw CLI::ValidationError(name, parsed.error().message());
     limit = *parsed;
   };
-  command.add_option_function<std::string>(
+  CLI::Option* option = command.add_option_function<std::string>(
       name, parse,
-      "UP/DOWN of " + whose + " in bytes a second, as 10M/50M (M: a million; 0: no limit)");
+      "Upload and download limit of " + whose +
+          " in bytes per second, such as 10M/50M (M is a million; 0 is unlimited)");
+  option->type_name("UP/DOWN");
 }
 
 void declare_run_settings(CLI::App& command, RunSettings& settings) {
   for (const RunSetting& one : run_settings()) {
     const auto bind = [&](auto field) {
-      command.add_option("--" + one.name, settings.*field, one.help)->capture_default_str();
+      command.add_option(spellings(one.name), settings.*field, one.help)->capture_default_str();
     };
     std::visit(bind, one.field);
   }
@@ -44,16 +47,18 @@ void tell_how_to_join(const Peer& peer, const Invite& invite, const Participatio
   // From where others can join is up to whoever starts the run.
   const Reach reach = peer.started_the_run() ? reach_of(invite) : Reach::anywhere;
   if (reach == Reach::machine) {
-    output.say("on this machine; to let others in, start the run with --listen 0.0.0.0:PORT");
+    output.say(
+        "The invite works only on this machine. For other machines, start the run with --listen "
+        "0.0.0.0:PORT.");
   } else if (reach == Reach::network) {
     output.say(
-        "in this network; to let others in, start the run with --advertise HOST:PORT, where this "
-        "machine is reached from outside");
+        "The invite works only in this local network. For other networks, start the run with "
+        "--advertise HOST:PORT, this machine's public address.");
   }
   const std::string& advertised = options.peer.advertise;
   if (!advertised.empty() && !is_known_host(advertised)) {
-    output.say("this machine finds no host for --advertise " + advertised +
-               ", and others may not either: name the address where they reach this machine");
+    output.say("Warning: cannot resolve the host of --advertise " + advertised +
+               ", so other peers may fail to connect. Check the host name.");
   }
   output.say("");
 }
@@ -73,7 +78,11 @@ std::string run_asked_for(const CLI::App& command) {
   for (const CLI::Option* option : command.get_options()) {
     const bool matters = option->get_configurable() && option->get_group() != this_machine;
     if (!matters || option->count() == 0) continue;
-    asked += "\n" + option->get_name() + " " + CLI::detail::join(option->results());
+    // FILE.peers stores a digest of this text, so it has the names and the order of 0.1.0.
+    const std::string name = option->nonpositional()
+                                 ? "--" + original_name(option->get_lnames().front())
+                                 : option->get_name();
+    asked += "\n" + name + " " + CLI::detail::join(option->results());
   }
   return asked;
 }
@@ -84,70 +93,66 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
   command.option_defaults()->group(this_machine);
   command.add_option(
       "--data", options.training.data.folder,
-      "Folder of images: IDX files (the MNIST format), CIFAR-10, or pictures in train/CLASS/ and "
-      "val/CLASS/; for albert a file or folder of text; without it, drawn digits");
-  command.add_option("--shard", options.training.data.shard, "Which part of the training set: I/N")
+      "Training data: a folder of MNIST (IDX) or CIFAR-10 files, or of images in train/CLASS/ and "
+      "val/CLASS/; for albert, a text file or folder (default: synthetic digits)");
+  command
+      .add_option("--shard", options.training.data.shard, "Train on shard I of N, counted from 0")
       ->capture_default_str();
-  command.add_option("--pieces", options.training.data.pieces,
-                     "albert: file with the pieces of words, made if it is not there; if it is, "
-                     "nothing is learnt, which saves time, and --vocabulary does not count. Peers "
-                     "that have the same one may each train on a text of their own");
-  command.add_option("--batch", options.training.batch, "Examples in a local step")
+  command.add_option(spellings("pieces"), options.training.data.pieces,
+                     "albert: tokenizer file, trained and written if missing. An existing one "
+                     "overrides --vocabulary. Peers with different texts must share it");
+  command.add_option("--batch", options.training.batch, "Batch size of this peer")
       ->capture_default_str()
       ->check(CLI::Range(1, 65536));
   command
       .add_option("--micro-batch", options.training.micro_batch,
-                  "Examples computed at a time, where a whole batch needs too much memory or takes "
-                  "so long that others would wait; gradients are added up")
+                  "Gradient accumulation: compute a batch in parts of this many samples")
       ->check(CLI::Range(1, 65536));
   command
-      .add_option(
-          "--effort", options.training.effort,
-          "Share of one core that computing takes, as on a slower machine: the rest is left to "
-          "whatever else this one does. With 1, models of LibTorch take all cores")
+      .add_option(spellings("effort"), options.training.effort,
+                  "Fraction of one CPU core to train with, from 0.01 to 1. At 1, LibTorch models "
+                  "use all cores")
       ->capture_default_str()
       ->check(number_from(0.01, 1.0));
-  command.add_option(
-      "--save", options.training.save,
-      "File for the final parameters, then running statistics, as little-endian fp32: of mlp for "
-      "each pixel its weights to all hidden units, the biases of those, for each hidden unit its "
-      "weights to all classes, and the biases of those; of LibTorch's models in the order of "
-      "parameters() and of buffers() that are fp32. The pieces of words of an albert go into "
-      "FILE.pieces");
+  command.add_option("--save", options.training.save,
+                     "Write the final parameters and buffers as raw fp32 "
+                     "(docs/reference/formats.md). ALBERT's tokenizer goes to FILE.pieces");
   command.add_option("--checkpoints", options.training.checkpoints,
-                     "Folder for checkpoints, from which 'moshpit run --resume' goes on. The "
-                     "pieces of words of an albert go into its file 'pieces'");
+                     "Write checkpoints for 'moshpit run --resume' to this folder. ALBERT's "
+                     "tokenizer goes to DIR/pieces");
   command
       .add_option("--checkpoint-seconds", options.training.checkpoint_seconds,
-                  "Time between two of them")
+                  "Seconds between checkpoints")
       ->capture_default_str()
       ->check(number_from(0.0, 1e9));
-  command.add_option("--keep", options.training.keep, "So many of them are kept")
+  command.add_option("--keep", options.training.keep, "Number of checkpoints to keep")
       ->capture_default_str()
       ->check(CLI::Range(1, 1000));
   command.add_option(
       "--listen", options.peer.listen,
-      "HOST:PORT where others dial this peer; 0.0.0.0: at all addresses of this "
-      "machine, [::]: at those of IPv6, too; port 0: any. Without it and --advertise, "
-      "any port: of all addresses for who joins other machines, else only of this one");
-  command.add_option(
-      "--advertise", options.peer.advertise,
-      "HOST:PORT where others reach this peer, if its address is another one from outside. Without "
-      "--listen it listens at that port, at all addresses of this machine");
+      "Address to listen on. 0.0.0.0 is all IPv4 interfaces, [::] adds IPv6, and port 0 is any "
+      "free port (default: any port, on localhost only unless joining another machine)");
+  command.add_option("--advertise", options.peer.advertise,
+                     "Public address of this peer, for NAT or port forwarding. Without --listen, "
+                     "the peer listens on this port on all interfaces");
   declare_bandwidth_limit(command, options.peer.bandwidth);
-  command.add_flag("--outbound-only", options.peer.outbound_only, "Accept no connections");
+  command.add_flag("--outbound-only", options.peer.outbound_only,
+                   "Accept no incoming connections, for a peer behind NAT or a firewall");
   command.add_option("--identity", options.peer.identity,
-                     "Key file, made on first use; without it, a new identity");
+                     "Private key file, created if missing. It lets a restarted peer rejoin its "
+                     "run (default: a temporary key)");
   command.add_option("--place", options.peer.place,
-                     "Place on the grid; without it, or if the run has no such place, a free one");
+                     "Preferred position on the grid (default: any free one)");
   command.add_flag("--check-averaging", options.check.enabled,
                    "Average a random vector once instead of training");
   command.add_option("--check-index", options.check.index,
-                     "With --check-averaging: seeds the vector");
-  command.add_option("--check-weight", options.check.weight, "With --check-averaging: its weight")
+                     "With --check-averaging: seed of the vector");
+  command
+      .add_option("--check-weight", options.check.weight,
+                  "With --check-averaging: weight of the vector")
       ->check(CLI::NonNegativeNumber);
   declare_page(command, options.page);
-  command.add_flag("--json", options.json, "One JSON object a line");
+  command.add_flag("--json", options.json, "Print one JSON object per line");
   command.option_defaults()->group("Options");
 }
 

@@ -24,7 +24,7 @@ struct ParticipationOptions {
   const CLI::App* command = nullptr;  // whose options these are
 };
 
-// Heading of the options that the others of a run need not know of.
+// The CLI11 group of the options that run_asked_for() leaves out. Help has its own headings.
 inline constexpr const char* this_machine = "This machine";
 
 // The option with which a run or a bench limits its peers.

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "app/options/help.hpp"
 #include "app/options/unknown_words.hpp"
 
 namespace moshpit {
@@ -33,6 +34,15 @@ void allow_many_links() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+// CLI11 reports a wrong number of values in its own notation, after the option's name.
+std::string in_plain_words(const CLI::Error& error) {
+  std::string text = error.what();
+  if (dynamic_cast<const CLI::ArgumentMismatch*>(&error) == nullptr) return text;
+  const std::string option = text.substr(0, text.find(':'));
+  if (text.ends_with(" missing")) return "Missing value after " + option;
+  return text.find("At Most 1 ") == std::string::npos ? text : option + " is given more than once";
+}
+
 }  // namespace
 
 int run_program(CLI::App& program, Layers& layers, std::vector<std::string> given,
@@ -41,15 +51,19 @@ int run_program(CLI::App& program, Layers& layers, std::vector<std::string> give
   allow_many_links();
   program.set_version_flag("--version", program.get_name() + " " MOSHPIT_VERSION);
   program.require_subcommand(1);
+  format_help(program);
   program.failure_message([&layers](const CLI::App*, const CLI::Error& error) {
-    const std::string sentence = layers.with_source(error.what());
-    return sentence + (sentence.ends_with('.') ? "\n" : "; --help says what there is.\n");
+    const std::string sentence = layers.with_source(in_plain_words(error));
+    const bool is_complete = sentence.ends_with('.') || sentence.ends_with('?');
+    return sentence + (is_complete ? "\n" : ". Run with --help for usage.\n");
   });
   try {
     if (!given.empty() && given.front() == "help") given.front() = "--help";  // is tried first
     auto arguments = layers.arguments(program, std::move(given));
     for (const std::string& variable : layers.ignored()) {
-      std::fprintf(stderr, "moshpit: %s names no option and is passed over\n", variable.c_str());
+      std::fprintf(stderr,
+                   "moshpit: ignoring the environment variable %s, which matches no option\n",
+                   variable.c_str());
     }
     check_words(program, arguments);
     std::ranges::reverse(arguments);  // as CLI11 wants them
@@ -62,7 +76,7 @@ int run_program(CLI::App& program, Layers& layers, std::vector<std::string> give
   }
   const bool all_written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
   if (exit_code != 0 || all_written) return exit_code;
-  std::fputs("moshpit: not all of the output could be written: see that there is room.\n", stderr);
+  std::fputs("moshpit: cannot write all of the output. Check the free disk space.\n", stderr);
   return 1;
 }
 

@@ -12,6 +12,7 @@
 
 #include "app/commands/commands.hpp"
 #include "app/commands/join.hpp"
+#include "app/options/aliases.hpp"
 #include "app/options/idle_options.hpp"
 #include "app/options/layers.hpp"
 #include "app/options/mode_option.hpp"
@@ -24,8 +25,8 @@ namespace moshpit {
 namespace {
 
 constexpr const char* old_ones_go =
-    "Its own checkpoints go into the same folder, where only the newest stay (--keep): to keep the "
-    "old ones name another folder with --checkpoints.";
+    "New checkpoints go into the same folder, which keeps only the newest (--keep). To keep the "
+    "old ones, pass another folder with --checkpoints.";
 
 // Whom a run is made for where nobody says it.
 constexpr std::uint32_t usual_company = 8;
@@ -40,8 +41,9 @@ int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string
   if (saves && !save_parameters(save, last, learner)) return output.fail(not_written(save));
   output.event({{"event", "over"}, {"step", last.step}, {"steps", last.plan.steps}});
   output.say(fmt::format(
-      "This training has made all its steps: to go on, name more than {} in all with --steps.{}",
-      work_in(last.plan, last.step), saves ? " Its parameters are in " + save + " now." : ""));
+      "This run is already complete. To extend it, pass --steps with a total of more than {} "
+      "steps.{}",
+      work_in(last.plan, last.step), saves ? " The parameters were saved to " + save + "." : ""));
   return 0;
 }
 
@@ -74,8 +76,10 @@ int start_training(const RunOptions& options, std::optional<Checkpoint> from, co
 int resume_run(RunOptions options, const Output& output, const Interrupt& interrupt) {
   std::error_code unknown;
   if (!std::filesystem::is_directory(options.resume, unknown)) {
-    return output.fail(Error(ErrorCode::io, "There is no folder " + options.resume +
-                                                ": name the one that --checkpoints wrote to."));
+    return output.fail(
+        Error(ErrorCode::io,
+              "The folder " + options.resume +
+                  " does not exist. Pass --resume the folder that --checkpoints wrote to."));
   }
   auto loaded = load_newest_checkpoint(options.resume);
   if (!loaded) return output.fail(loaded.error());
@@ -85,15 +89,15 @@ int resume_run(RunOptions options, const Output& output, const Interrupt& interr
   const std::string conflict = difference(*settings, options.participation.settings,
                                           settings_given(*options.participation.command));
   if (!conflict.empty()) {
-    return output.fail(
-        Error(ErrorCode::incompatible,
-              "The checkpoint's " + conflict + ": leave your settings out to go on with its own."));
+    return output.fail(Error(
+        ErrorCode::incompatible,
+        "The checkpoint's " + conflict + ". Remove your setting to resume with the checkpoint's."));
   }
   const RunPlan& plan = loaded->checkpoint.plan;
-  output.say(fmt::format(
-      "going on from averaging step {} of {}, with the plan that it had: {} on the grid {}. This "
-      "is a run of its own: if others still train, join them instead.",
-      loaded->checkpoint.step, loaded->file, name_of(plan.mode), plan.grid.text()));
+  output.say(
+      fmt::format("Resuming from averaging step {} of {}, with its settings: mode {}, grid {}. "
+                  "This starts a new run; if other peers are still training, join them instead.",
+                  loaded->checkpoint.step, loaded->file, name_of(plan.mode), plan.grid.text()));
   if (options.participation.training.checkpoints == options.resume) output.say(old_ones_go);
   options.participation.settings = *std::move(settings);
   return start_training(options, std::move(loaded->checkpoint), output, interrupt);
@@ -131,10 +135,10 @@ std::optional<Checkpoint> own_checkpoint(const std::string& folder, const RunId&
 std::string how_to_begin_at_once(const ParticipationOptions& options, const RunId& run) {
   const std::string& folder = options.training.checkpoints;
   if (options.command->count("--resume") == 0 && own_checkpoint(folder, run)) {
-    return "If nobody else trains any more, 'moshpit run --resume " + folder +
-           "' goes on at once from what this machine has";
+    return "If no other peer is training, 'moshpit run --resume " + folder +
+           "' resumes immediately from this machine's checkpoint.";
   }
-  return "To begin another one at once, remove " + options.peer.identity + ".peers";
+  return "To start a new run immediately, delete " + options.peer.identity + ".peers";
 }
 
 // A machine that was taken away and starts as it did before belongs to a run that may go on without
@@ -146,21 +150,19 @@ Result<std::optional<Invite>> run_without_it(const ParticipationOptions& options
   peer.comes_back = true;
   Found invite = last_invite_of(run_asked_for(*options.command), peer.identity);
   if (!invite) return Found();
-  output.say(
-      "looking whether the run that this command was in still goes on: while nobody answers it "
-      "waits, for 90 s at most. " +
-      how_to_begin_at_once(options, invite->run));
+  output.say("Checking whether this command's previous run is still active, for up to 90 s. " +
+             how_to_begin_at_once(options, invite->run));
   const auto run = look_at_run(*invite, std::move(peer));
   const auto is_there = still_goes_on(run, options.peer.identity);
   if (!is_there) return is_there.error();
   if (!*is_there) {
-    output.say("It is over, or cannot be reached from here, and another one begins.");
+    output.say("The previous run has finished or is unreachable. Starting a new run.");
     return Found();
   }
   output.event({{"event", "comeback"}, {"invite", invite->text()}});
   output.say(
-      "It does, and this machine goes back to it. To start another one, name another "
-      "--identity.");
+      "The previous run is still active, so this peer rejoins it. To start a new run instead, use "
+      "another --identity.");
   return invite;
 }
 
@@ -169,9 +171,10 @@ int start_run(RunOptions options) {
   const Interrupt interrupt;
   const PeerOptions& peer = options.participation.peer;
   if (peer.outbound_only && peer.advertise.empty()) {
-    return output.fail(Error(ErrorCode::invalid_argument,
-                             "Nobody could join a run whose first peer accepts no connections: "
-                             "start it where others can connect, and join from here."));
+    return output.fail(
+        Error(ErrorCode::invalid_argument,
+              "The first peer must accept incoming connections, so it cannot be --outbound-only. "
+              "Start the run on a reachable machine, and join it from here."));
   }
   if (options.participation.check.enabled) return start_averaging_check(options, output, interrupt);
   // First of all, or both programs would wait for a run that is gone.
@@ -211,39 +214,35 @@ RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& lear
 }
 
 void declare_run_options(CLI::App& command, RunOptions& options) {
-  CLI::Option* grid = command.add_option(
-      "--grid", options.grid,
-      "Grid of the run, as 8, 3x3 or 2x2x2; without it, always the one that fits");
+  CLI::Option* grid = command.add_option("--grid", options.grid,
+                                         "Fixed grid, such as 8, 3x3 or 2x2x2; 3x3 means groups of "
+                                         "3 and 2 rounds (default: adapts to the number of peers)");
   command
       .add_option("--expect", options.expect,
-                  "Peers that will come, about: the run begins on a grid for them, and waits for "
-                  "nobody. Without it, as many as --wait-for says, or 8")
+                  "Expected number of peers. It sizes the initial grid and does not delay the "
+                  "start (default: --min-peers, or 8)")
       ->check(CLI::Range(1, most_peers))
       ->excludes(grid);
   command
       .add_option("--group", options.group,
-                  "Peers of a full group, which average at a time; where few accept connections, "
-                  "up to twice as many")
+                  "Peers per averaging group; up to twice as many if most are behind NAT")
       ->capture_default_str()
       ->check(CLI::Range(2u, following_group_limit))
       ->excludes(grid);
   command
-      .add_option("--steps", options.steps,
-                  "Local steps of a peer that misses no averaging step, and on to the end of one: "
-                  "slow and late peers make fewer until the run ends; in a "
-                  "collective run, steps of all together, and with "
-                  "--period-seconds so many periods")
+      .add_option(
+          "--steps", options.steps,
+          "Optimizer steps per peer, rounded up to a whole period; slow and late peers make fewer. "
+          "Counts shared steps in collective mode, and periods with --period-seconds")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
   declare_plan_options(command, options.participation.plan);
   command.add_option("--resume", options.resume,
-                     "Go on from the newest checkpoint in this folder, with its plan; others join "
-                     "as ever. Without --checkpoints its own go there too, and only the newest "
-                     "stay (--keep)");
+                     "Resume from the newest checkpoint in this folder, with its settings. New "
+                     "checkpoints go there too, unless you pass --checkpoints");
   command
-      .add_option("--wait-for", options.wait_for,
-                  "Members that must have joined before the first step; all who join wait for as "
-                  "many, until the run has begun")
+      .add_option(spellings("wait-for"), options.wait_for,
+                  "Wait for this many peers before training starts")
       ->check(CLI::Range(0, most_peers))
       ->group(this_machine);  // with another number it is the same run
   declare_participation(command, options.participation);
@@ -251,11 +250,11 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
 
 void declare_run(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<RunOptions>();
-  CLI::App* command = program.add_subcommand("run", "Start a run and print how to join it");
+  CLI::App* command = program.add_subcommand("run", "Start a training run and print its invite");
   declare_run_options(*command, *options);
   command->footer(
       "Examples:\n"
-      "  moshpit run --data fashion-mnist --grid 4x4\n"
+      "  moshpit run --data fashion-mnist --min-peers 2 --save model.bin\n"
       "  moshpit run --listen 0.0.0.0:4000 --identity peer.key   reachable from other machines");
   declare_layers(*command, options->file);
   command->callback([options, &exit_code] { exit_code = start_run(*options); });

@@ -54,7 +54,7 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
                 {"steps", plan.steps},
                 {"invite", invite},
                 {"members", list}});
-  output.say(fmt::format("{} on the grid {}, {} member{}, {} averaging steps in all\n", plan.model,
+  output.say(fmt::format("{}, grid {}, {} peer{}, {} averaging steps in total\n", plan.model,
                          grid.text(), members.size(), members.size() == 1 ? "" : "s", plan.steps));
   for (const std::string& line : member_table(grid, members)) output.say(line);
   output.say("\n" + how_to_join(plan, invite));
@@ -73,10 +73,13 @@ int show_status(const StatusOptions& options) {
 
 void declare_status(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<StatusOptions>();
-  CLI::App* command = program.add_subcommand("status", "Show who takes part in a run");
-  command->add_option("invite", options->invite, "As printed by 'moshpit run' or any peer")
+  CLI::App* command =
+      program.add_subcommand("status", "List the peers of a run and their progress");
+  command
+      ->add_option("invite", options->invite,
+                   "The run's invite, printed by 'moshpit run' or any peer")
       ->required();
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer("Example:\n  moshpit status moshpit1:AbCd...");
   command->callback([options, &exit_code] { exit_code = show_status(*options); });
 }

@@ -55,13 +55,15 @@ int watch(const WatchOptions& options) {
 void declare_watch(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<WatchOptions>();
   CLI::App* command =
-      program.add_subcommand("watch", "Show a run as it goes, on a page for your browser");
-  command->add_option("invite", options->invite, "As printed by 'moshpit run' or any peer")
+      program.add_subcommand("watch", "Serve a live page of a run for your browser");
+  command
+      ->add_option("invite", options->invite,
+                   "The run's invite, printed by 'moshpit run' or any peer")
       ->required();
   declare_page(*command, options->page)->capture_default_str();
-  command->add_flag("--json", options->json, "One JSON object a line");
+  command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
-      "It takes no part in the training, and Ctrl+C ends it without any harm.\n"
+      "This command does not train, so stopping it with Ctrl+C does not affect the run.\n"
       "Examples:\n"
       "  moshpit watch moshpit1:AbCd...\n"
       "  moshpit watch moshpit1:AbCd... --page 0.0.0.0:8080   for browsers on other machines");

@@ -28,6 +28,20 @@ std::string readable(const nlohmann::json& value) {
   return text;
 }
 
+// The text that people see for a key of the report.
+std::string label_of(std::string key) {
+  if (key == "accuracy") return "test accuracy";
+  if (key == "steps") return "local steps of each survivor";
+  if (key == "rounds") return "all-reduce rounds";
+  if (key == "peers_lost") return "peers killed";
+  if (key == "steps_lost") return "local steps lost by survivors";
+  if (key == "seconds_to_next_round") return "seconds from each kill to the next round";
+  if (key == "max_disagreement") return "largest difference between peers' values";
+  if (key == "max_error_per_round") return "largest error, initially and per round";
+  std::ranges::replace(key, '_', ' ');
+  return key;
+}
+
 }  // namespace
 
 Demo::Demo(const DemoOptions& options, const Output& output, const Interrupt& interrupt)
@@ -62,8 +76,7 @@ bool Demo::start(std::size_t index) {
 }
 
 bool Demo::start_all() {
-  screen_.say(fmt::format("{} peers, each a process of its own, on the grid {}", options_.peers,
-                          options_.grid));
+  screen_.say(fmt::format("starting {} peer processes, grid {}", options_.peers, options_.grid));
   if (!start(0)) return false;
   const double deadline = now() + starting_takes;
   while (invite_.empty() && members_.somebody_runs() && now() < deadline &&
@@ -72,8 +85,8 @@ bool Demo::start_all() {
   }
   if (invite_.empty() && members_.somebody_runs() && !interrupt_.requested()) {
     return output_.fail(Error(ErrorCode::unreachable,
-                              fmt::format("The first peer has not begun within {:.0f} s: try again "
-                                          "when this machine has less to do.",
+                              fmt::format("The first peer did not start within {:.0f} s. Try again "
+                                          "when this machine is less busy.",
                                           starting_takes))),
            false;
   }
@@ -123,7 +136,7 @@ void Demo::kill(std::size_t index) {
   board_.killed(index, moment);
   output_.event(
       {{"event", "kill"}, {"pid", members_.pid(index)}, {"peer", board_.peers().at(index).id}});
-  screen_.say(fmt::format("kill -9 of peer {}", index));
+  screen_.say(fmt::format("killed peer {} (kill -9)", index));
 }
 
 bool Demo::kill_one_in_the_middle() { return kill(options_.peers / 2), true; }
@@ -164,10 +177,9 @@ int Demo::report() {
   output_.event(report);
   report.erase("event");
   for (const auto& [name, value] : report.items()) {
-    std::string label = name;
-    std::ranges::replace(label, '_', ' ');
+    const std::string label = label_of(name);
     const std::string text = readable(value);
-    if (!text.empty()) screen_.say(fmt::format("  {:22} {}", label, text));
+    if (!text.empty()) screen_.say(fmt::format("  {:42} {}", label, text));
   }
   return 0;
 }
@@ -224,7 +236,7 @@ std::string Demo::last_words(std::size_t index) const {
   if (!failure.empty()) return "moshpit: " + failure;
   std::ifstream errors(error_file(*folder_.path(), index));
   std::string line;
-  std::string last = "moshpit: peer " + std::to_string(index) + " ended without a word.";
+  std::string last = "moshpit: peer " + std::to_string(index) + " exited without an error message.";
   while (std::getline(errors, line)) last = line;
   return last;
 }

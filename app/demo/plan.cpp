@@ -40,7 +40,7 @@ std::vector<std::string> arguments_of(const DemoOptions& options, std::size_t in
              {"--steps", std::to_string(steps), "--period", std::to_string(options.period)});
     }
   }
-  if (first) append(arguments, {"--wait-for", std::to_string(options.peers)});
+  if (first) append(arguments, {"--min-peers", std::to_string(options.peers)});
   const bool is_for_a_person = !options.json && !options.check_averaging;
   if (is_for_a_person && index == that_stays(options)) append(arguments, {"--page", "0"});
   return arguments;

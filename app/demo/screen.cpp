@@ -17,7 +17,7 @@ std::string peer_line(std::size_t peer, const PeerLog& log) {
   const std::string id = log.id.empty() ? "--------" : log.id.substr(0, 8);
   const std::string name = fmt::format("  peer {:2} {}", peer, id);
   if (log.killed_at) return name + "  killed";
-  if (log.local_steps == 0) return name + "  begins";
+  if (log.local_steps == 0) return name + "  starting";
   if (log.accuracy) return name + fmt::format("  finished, {} local steps", log.local_steps);
   return name + fmt::format("  {:5} local steps  loss {:.3f}  {:6.0f} samples/s", log.local_steps,
                             log.loss, log.samples_per_second);

@@ -11,7 +11,7 @@ namespace moshpit {
 Result<std::vector<float>> read_vector(const std::string& path) {
   const auto bytes = whole_file(path);
   if (!bytes || bytes->empty() || bytes->size() % sizeof(float) != 0) {
-    return Error(ErrorCode::io, "A peer left no vector in " + path + ".");
+    return Error(ErrorCode::io, "A peer wrote no valid result to " + path + ".");
   }
   std::vector<float> values(bytes->size() / sizeof(float));
   std::memcpy(values.data(), bytes->data(), bytes->size());

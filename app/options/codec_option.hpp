@@ -14,8 +14,7 @@ inline void declare_codec(CLI::App& command, Codec& codec) {
   command
       .add_option_function<std::string>(
           "--codec", [&codec](const std::string& name) { codec = *codec_named(name); },
-          "How values travel: fp32, fp16, bf16 or int8; sums are exact with each "
-          "(docs/reference/codecs.md)")
+          "Compression of the tensors that peers send (docs/reference/codecs.md)")
       ->default_str(std::string(name_of(codec)))
       ->check(is_codec());
 }
@@ -25,8 +24,7 @@ inline void declare_state_codec(CLI::App& command, Codec& codec) {
   command
       .add_option_function<std::string>(
           "--state-codec", [&codec](const std::string& name) { codec = *codec_named(name); },
-          "Collective and outer: how the state travels when it is averaged: fp32, or bf16 in half "
-          "of the bytes")
+          "collective, outer: compression of the parameters and optimizer state")
       ->default_str(std::string(name_of(codec)))
       ->check(CLI::IsMember({"fp32", "bf16"}));
 }

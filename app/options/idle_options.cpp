@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <string_view>
 
+#include "app/options/aliases.hpp"
 #include "app/options/mode_option.hpp"
 
 namespace moshpit {
@@ -39,14 +40,14 @@ std::vector<std::string> idle_options(const RunOptions& options) {
   std::vector<std::string> sentences;
   const auto note = [&](const std::string& name, const std::string& why) {
     if (run.count("--" + name) == 0) return;
-    sentences.push_back(fmt::format("--{} does nothing here: {}.", name, why));
+    sentences.push_back(fmt::format("--{} is ignored: {}.", preferred_name(name), why));
   };
-  constexpr const char* has_a_plan = "the run goes on with its plan";
+  constexpr const char* has_a_plan = "a resumed run keeps the checkpoint's settings";
   for (const PlanOption& option : plan_options()) {
     if (resumes) {
       note(option.name, has_a_plan);
     } else if (!option.counts_in(options.participation.plan.mode)) {
-      note(option.name, "it is for --mode " + names(option.modes));
+      note(option.name, "it applies only to --mode " + names(option.modes));
     }
   }
   if (resumes) {
@@ -56,7 +57,8 @@ std::vector<std::string> idle_options(const RunOptions& options) {
   for (const SettingOption& option : setting_options) {
     const std::string& trained = options.participation.settings.*option.whose;
     if (run.count(option.name) == 0 || trained.starts_with(option.beginning)) continue;
-    sentences.push_back(fmt::format("{} does nothing with {}.", option.name, trained));
+    sentences.push_back(
+        fmt::format("{} is ignored: it does not apply to {}.", option.name, trained));
   }
   return sentences;
 }

@@ -21,25 +21,28 @@ std::vector<std::string> idle(const std::string& words) {
 TEST(IdleOptions, ThoseOfAnotherWayToTrain) {
   EXPECT_EQ(
       idle("--target-batch 4096 --period 8"),
-      std::vector<std::string>{"--target-batch does nothing here: it is for --mode collective."});
+      std::vector<std::string>{"--target-batch is ignored: it applies only to --mode collective."});
   EXPECT_EQ(idle("--mode collective --target-batch 4096 --period 8"),
             std::vector<std::string>{
-                "--period does nothing here: it is for --mode moshpit-sgd or outer."});
+                "--period is ignored: it applies only to --mode moshpit-sgd or outer."});
   EXPECT_TRUE(idle("--mode outer --period 8 --outer-rate 0.5 --rate 0.1").empty());
+  EXPECT_EQ(idle("--outer-rate 0.5"),
+            std::vector<std::string>{"--outer-lr is ignored: it applies only to --mode outer."});
 }
 
 TEST(IdleOptions, ThoseOfAnotherModelOrOptimizer) {
   EXPECT_EQ(idle("--model resnet18 --hidden 512 --augment no"),
-            std::vector<std::string>{"--hidden does nothing with resnet18."});
+            std::vector<std::string>{"--hidden is ignored: it does not apply to resnet18."});
   EXPECT_EQ(idle("--augment no --hidden 512"),
-            std::vector<std::string>{"--augment does nothing with mlp."});
+            std::vector<std::string>{"--augment is ignored: it does not apply to mlp."});
   EXPECT_EQ(idle("--model albert-tiny --optimizer adam --momentum .5 --sequence 64"),
-            std::vector<std::string>{"--momentum does nothing with adam."});
+            std::vector<std::string>{"--momentum is ignored: it does not apply to adam."});
 }
 
 TEST(IdleOptions, ThoseOfAPlanThatIsMade) {
   EXPECT_EQ(idle("--resume folder --grid 4x4 --steps 100 --augment no"),
-            std::vector<std::string>{"--grid does nothing here: the run goes on with its plan."});
+            std::vector<std::string>{
+                "--grid is ignored: a resumed run keeps the checkpoint's settings."});
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "app/options/aliases.hpp"
 #include "app/options/settings_file.hpp"
 
 namespace moshpit {
@@ -125,7 +126,8 @@ Layer on_command_line(const CLI::App& command, const std::vector<std::string>& a
   for (const CLI::Option* option : settable_options(command)) {
     const std::string& name = option->get_lnames().front();
     const auto is_it = [&](const std::string& argument) {
-      return names(argument, name) || ("--" + name == file_option && is_file(argument));
+      return names(argument, name) || names(argument, original_name(name)) ||
+             ("--" + name == file_option && is_file(argument));
     };
     if (std::ranges::any_of(arguments, is_it)) layer[name] = {"", command_line};
   }
@@ -137,9 +139,13 @@ Layer in_environment(const CLI::App& command) {
   Layer layer;
   for (const CLI::Option* option : settable_options(command)) {
     const std::string& name = option->get_lnames().front();
-    const std::string variable = variable_of(name);
-    const char* const value = std::getenv(variable.c_str());
-    if (value != nullptr && *value != 0) layer[name] = {value, variable};
+    for (const std::string& spelling : option->get_lnames()) {
+      const std::string variable = variable_of(spelling);
+      const char* const value = std::getenv(variable.c_str());
+      if (value == nullptr || *value == 0) continue;
+      const Setting& first = layer.try_emplace(name, Setting{value, variable}).first->second;
+      require_same_value("", {first.source, first.value}, {variable, value});
+    }
   }
   return layer;
 }
@@ -151,9 +157,13 @@ Layer in_file(const CLI::App& program, const std::string& file) {
   Layer layer;
   for (const auto& [name, value] : *read) {
     if (!is_known(program, name)) {
-      throw CLI::ValidationError(file + ": there is no option '" + name + "'");
+      throw CLI::ValidationError(file + ": unknown option '" + name + "'");
     }
-    layer[name] = {value, file};
+    const std::string preferred = preferred_name(name);
+    if (const auto other = read->find(preferred); other != read->end()) {
+      require_same_value(file + ": ", {preferred, other->second}, {name, value});
+    }
+    layer[preferred] = {value, file};
   }
   return layer;
 }
@@ -164,16 +174,18 @@ void declare_layers(CLI::App& command, std::string& file) {
   const auto complaint = [](const std::string& name) {
     return name.ends_with(".toml") ? ""
                                    : "'" + name +
-                                         "' belongs to no option of this command: look at the word "
-                                         "before it (a file of options ends in .toml)";
+                                         "' is an unexpected argument. Check the option before it; "
+                                         "a config file's name must end in .toml";
   };
-  command.add_option("--config,RUN.toml", file, "File with any of these options, as rate = 0.1")
+  command.add_option("--config,RUN.toml", file, "TOML file of options, such as lr = 0.1")
       ->check(complaint)
       ->configurable(false);
-  command.footer(command.get_footer() +
-                 "\nAny option may also stand in a file (RUN.toml) or in the environment, as "
-                 "MOSHPIT_RATE for --rate;\n'--set rate=0.1' is --rate=0.1, and 'moshpit config "
-                 "show' tells which value holds and why.");
+  command.footer(
+      command.get_footer() +
+      "\n"
+      "Options can also come from a TOML file (lr = 0.1) or the environment (MOSHPIT_LR=0.1).\n"
+      "The command line overrides the environment, which overrides the file.\n"
+      "'--set lr=0.1' means --lr=0.1. 'moshpit config show' prints each value and its source.");
 }
 
 std::vector<const CLI::Option*> settable_options(const CLI::App& command) {
@@ -184,7 +196,7 @@ std::vector<const CLI::Option*> settable_options(const CLI::App& command) {
 
 std::vector<std::string> Layers::arguments(const CLI::App& program,
                                            std::vector<std::string> given) {
-  given = without_set(given);
+  given = with_one_spelling(without_set(given));
   const auto [command, named] = command_of(program, given);
   if (!has_layers(*command)) return given;
   ignored_ = unknown_variables(program);

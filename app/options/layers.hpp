@@ -1,6 +1,6 @@
 // Layers: where the value of an option comes from. A command line beats the environment
-// (MOSHPIT_RATE for --rate), which beats a file (--config RUN.toml, or its name alone), which beats
-// the default. `--set rate=0.1` is another way to write `--rate=0.1`.
+// (MOSHPIT_LR for --lr), which beats a file (--config RUN.toml, or its name alone), which beats
+// the default. `--set lr=0.1` is another way to write `--lr=0.1`.
 #pragma once
 
 #include <CLI/App.hpp>
@@ -22,7 +22,7 @@ class Layers {
   // CLI::ValidationError, with a sentence, for a file that makes no sense.
   std::vector<std::string> arguments(const CLI::App& program, std::vector<std::string> given);
 
-  // After arguments(): "command line", "MOSHPIT_RATE", the file's name, or "default".
+  // After arguments(): "command line", "MOSHPIT_LR", the file's name, or "default".
   std::string source(const std::string& option) const;
 
   // Variables that look like ours and name no option: misspelt, or somebody else's.

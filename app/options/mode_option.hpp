@@ -22,8 +22,8 @@ inline void declare_mode(CLI::App& command, TrainingMode& mode) {
   command
       .add_option_function<std::string>(
           "--mode", [&mode](const std::string& name) { mode = mode_named(name); },
-          "How the peers train: local steps and averaged parameters (moshpit-sgd), gradients of "
-          "one large batch (collective), local steps and an outer optimizer (outer)")
+          "Training mode: moshpit-sgd averages parameters (local SGD), collective averages the "
+          "gradients of one large batch, outer uses an outer optimizer (DiLoCo)")
       ->default_str("moshpit-sgd")
       ->check(CLI::IsMember({"moshpit-sgd", "collective", "outer"}));
 }

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <limits>
 
+#include "app/options/aliases.hpp"
 #include "app/options/codec_option.hpp"
 #include "app/options/mode_option.hpp"
 #include "app/options/number_range.hpp"
@@ -65,53 +66,55 @@ const std::vector<PlanOption>& plan_options() {
 void declare_plan_options(CLI::App& command, PlanOptions& options) {
   declare_mode(command, options.mode);
   command
-      .add_option(
-          "--rounds", options.rounds,
-          "Rounds of an averaging step; without it, one for each dimension of the grid. More "
-          "bring peers closer together on a grid with holes (see simulate advise)")
+      .add_option("--rounds", options.rounds,
+                  "All-reduce rounds per averaging step. More rounds get closer to the global mean "
+                  "on a partly filled grid (default: one per grid dimension)")
       ->check(CLI::Range(1u, rounds_limit));
   command.add_option("--period", options.period, "Local steps between averaging steps")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
   command
       .add_option("--period-seconds", options.period_seconds,
-                  "Time between averaging steps instead, so that slow devices make fewer steps")
+                  "Average every this many seconds instead of every --period steps, so that slow "
+                  "peers make fewer steps")
       ->check(number_from(0.0, 1e6));
   command
-      .add_option(
-          "--overlap", options.overlap,
-          "Local steps that go on beside an averaging step; without it, as many as the period, "
-          "with --period-seconds any number, and in collective runs (where a --micro-batch counts "
-          "as one) and outer ones none")
+      .add_option("--overlap", options.overlap,
+                  "Local steps that may run during an averaging step; in collective mode, "
+                  "micro-batches (default in moshpit-sgd: --period, or unlimited with "
+                  "--period-seconds; in other modes: 0)")
       ->check(CLI::Range(0, 1'000'000));
   command
-      .add_option(
-          "--slow-momentum", options.slow_momentum,
-          "Moshpit SGD: makes up for part of what long periods and overlap cost. So much of what "
-          "the mean moved by goes on top of the average, whenever all dimensions of the grid have "
-          "had their turn; with .5 take half the --rate")
+      .add_option("--slow-momentum", options.slow_momentum,
+                  "moshpit-sgd: SlowMo momentum, which recovers some of the accuracy that long "
+                  "periods cost. With 0.5, halve --lr")
       ->capture_default_str()
       ->check(number_from(0.0, 0.999));
   command
       .add_option("--target-batch", options.target_batch,
-                  "Collective: examples of all peers together in a step")
+                  "collective: global batch size, in samples over all peers")
       ->capture_default_str()
-      ->check(CLI::PositiveNumber);
+      ->check(positive_number());
   command
       .add_option("--state-every", options.state_every,
-                  "Collective and outer: the state itself is averaged every so many steps")
+                  "collective, outer: average the parameters and optimizer state every N averaging "
+                  "steps, to remove drift")
       ->capture_default_str()
       ->check(CLI::Range(2, 1'000'000));
   declare_state_codec(command, options.state_codec);
-  command.add_option("--outer-rate", options.outer_rate, "Learning rate of the outer optimizer")
+  command
+      .add_option(spellings("outer-rate"), options.outer_rate,
+                  "outer: learning rate of the outer optimizer")
       ->capture_default_str()
-      ->check(CLI::PositiveNumber);
+      ->check(positive_number());
   command
       .add_option("--outer-momentum", options.outer_momentum,
-                  "Its Nesterov momentum; with Adam and periods of 500, as in DiLoCo, .9")
+                  "outer: Nesterov momentum of the outer optimizer. DiLoCo uses 0.9 with Adam and "
+                  "--period 500")
       ->capture_default_str()
       ->check(number_from(0.0, 0.999));
-  command.add_option("--seed", options.seed, "Of the first parameters and the shards")
+  command
+      .add_option("--seed", options.seed, "Random seed for the initial weights and the data order")
       ->capture_default_str();
   declare_codec(command, options.codec);
 }
@@ -141,7 +144,8 @@ std::string difference(const RunPlan& run, const PlanOptions& own, const CLI::Ap
     const std::string theirs = one.text_in(run);
     const std::string mine = one.text_in(asked);
     if (!matters || theirs == mine) continue;
-    differences.push_back(fmt::format("{} is {} and not {}", one.name, theirs, mine));
+    differences.push_back(
+        fmt::format("{} is {} and not {}", preferred_name(one.name), theirs, mine));
   }
   return fmt::format("{}", fmt::join(differences, ", "));
 }

@@ -6,13 +6,15 @@
 #include <fmt/format.h>
 #include <sstream>
 
+#include "app/options/aliases.hpp"
+
 namespace moshpit {
 namespace {
 
 Error not_understood(const std::string& line) {
   return Error(ErrorCode::bad_data,
-               "The run has a setting that this version does not understand, '" + line +
-                   "': use the version that started the run.");
+               "The run has a setting that this version of moshpit does not know, '" + line +
+                   "'. Use the version that started the run.");
 }
 
 template <class Value>
@@ -39,25 +41,23 @@ bool put(RunSettings& settings, const std::string& name, const std::string& text
 const std::vector<RunSetting>& run_settings() {
   static const std::vector<RunSetting> all{
       {"model", &RunSettings::model,
-       "What is trained: mlp; with LibTorch also resnet-small, resnet18, resnet34, resnet50, "
-       "albert-tiny, albert-base, albert-large"},
-      {"hidden", &RunSettings::hidden, "mlp: hidden units"},
+       "Model: mlp or, with LibTorch, resnet-small, resnet18, resnet34, resnet50, albert-tiny, "
+       "albert-base or albert-large"},
+      {"hidden", &RunSettings::hidden, "mlp: size of the hidden layer"},
       {"optimizer", &RunSettings::optimizer,
-       "sgd, or with LibTorch adam or lamb; ALBERT has lamb unless told otherwise"},
-      {"rate", &RunSettings::rate,
-       "Learning rate at its highest; unless told otherwise .001 for adam and .01 for lamb"},
+       "Optimizer: sgd or, with LibTorch, adam or lamb. ALBERT defaults to lamb"},
+      {"rate", &RunSettings::rate, "Peak learning rate. adam defaults to 0.001 and lamb to 0.01"},
       {"rate-batch", &RunSettings::rate_batch,
-       "Examples of the batch that the rate is for, usually those of whoever starts the run: "
-       "machines with smaller batches take smaller local steps"},
+       "Batch size that --lr is tuned for. Peers with smaller batches scale the learning rate down "
+       "(default: the first peer's --batch)"},
       {"momentum", &RunSettings::momentum, "sgd: Nesterov momentum"},
-      {"weight-decay", &RunSettings::weight_decay, "Decay of the weights"},
+      {"weight-decay", &RunSettings::weight_decay, "Weight decay"},
       {"warm-up", &RunSettings::warm_up,
-       "Steps of the optimizer until the rate is at its highest, by the run's clock"},
+       "Learning-rate warmup, in optimizer steps since the start of the run"},
       {"augment", &RunSettings::augment,
-       "resnet: yes to crop and mirror photographs at random in training (CIFAR-10 and folders of "
-       "pictures), or no"},
-      {"sequence", &RunSettings::sequence, "albert: tokens of an example"},
-      {"vocabulary", &RunSettings::vocabulary, "albert: pieces of words"},
+       "resnet: random crops and flips of CIFAR-10 and image folders, yes or no"},
+      {"sequence", &RunSettings::sequence, "albert: sequence length in tokens"},
+      {"vocabulary", &RunSettings::vocabulary, "albert: vocabulary size of the tokenizer"},
   };
   return all;
 }
@@ -95,8 +95,8 @@ std::string to_text(const RunSettings& settings) {
 Result<RunSettings> run_settings_from(const std::string& text) {
   if (!text.starts_with("model = ")) {
     return Error(ErrorCode::incompatible,
-                 "This run was started by another program, or with --check-averaging: take part in "
-                 "the same way.");
+                 "This run was started by another program, such as a Python script, or with "
+                 "--check-averaging. Join it the same way.");
   }
   RunSettings settings;
   std::istringstream lines(text);
@@ -117,7 +117,7 @@ std::string difference(const RunSettings& run, const RunSettings& own,
     const std::string mine = text_of(own, one);
     if (!named || theirs == mine) continue;
     if (!differences.empty()) differences += ", ";
-    differences += fmt::format("{} is {} and not {}", one.name, theirs, mine);
+    differences += fmt::format("{} is {} and not {}", preferred_name(one.name), theirs, mine);
   }
   return differences;
 }

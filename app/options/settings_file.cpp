@@ -24,7 +24,7 @@ std::optional<std::string> text_of(const Value& value) {
 Result<std::map<std::string, std::string>> read_settings(const std::string& file) {
   std::error_code unknown;
   if (!std::filesystem::is_regular_file(file, unknown)) {
-    return Error(ErrorCode::io, "There is no file " + file + ": name a TOML file with options.");
+    return Error(ErrorCode::io, "The config file " + file + " does not exist. Check the path.");
   }
   const toml::parse_result parsed = toml::parse_file(file);
   if (!parsed) {
@@ -36,8 +36,8 @@ Result<std::map<std::string, std::string>> read_settings(const std::string& file
   for (const auto& [key, value] : parsed.table()) {
     const auto text = text_of(value);
     if (!text) {
-      return Error(ErrorCode::bad_data, fmt::format("{}: '{}' is no word, number, true or false: "
-                                                    "options stand there without any heading.",
+      return Error(ErrorCode::bad_data, fmt::format("{}: '{}' must be a string, a number or a "
+                                                    "boolean. Tables and arrays are not supported.",
                                                     file, std::string(key.str())));
     }
     values[std::string(key.str())] = *text;

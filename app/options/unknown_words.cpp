@@ -27,7 +27,7 @@ std::size_t mistakes(std::string_view one, std::string_view other) {
 
 // As other programs call them.
 std::string in_our_words(const std::string& name) {
-  if (name == "lr" || name == "learning-rate") return "rate";
+  if (name == "learning-rate") return "lr";
   return name == "batch-size" ? "batch" : name;
 }
 
@@ -47,9 +47,9 @@ std::string meant_by(const CLI::App& command, const std::string& name) {
   for (const CLI::Option* option : command.get_options()) {
     for (const std::string& known : option->get_lnames()) {
       const std::size_t wrong = known.starts_with(name) ? 1 : mistakes(name, known);
-      if (wrong >= fewest) continue;
+      if (wrong >= fewest || wrong >= known.size()) continue;
       fewest = wrong;
-      best = known;
+      best = option->get_lnames().front();
     }
   }
   return best;
@@ -58,16 +58,17 @@ std::string meant_by(const CLI::App& command, const std::string& name) {
 void check_option(const CLI::App& command, const std::string& argument) {
   const std::string name = argument.substr(2, argument.find('=') - 2);
   if (argument == "--" + name + "=") {
-    throw CLI::ValidationError("There is no value behind " + argument);
+    throw CLI::ValidationError("Missing value after " + argument);
   }
   if (command.get_option_no_throw("--" + name) != nullptr) return;
   if (is_up_to_the_run(command, "--" + name)) {
-    throw CLI::ValidationError("Whoever joins a run has no --" + name +
-                               ": that is chosen by whoever starts it.");
+    throw CLI::ValidationError(
+        "'moshpit join' has no --" + name +
+        ", because the first peer sets it for the whole run. Pass it to 'moshpit run'.");
   }
   const std::string meant = meant_by(command, in_our_words(name));
-  throw CLI::ValidationError("There is no option --" + name +
-                             (meant.empty() ? "" : "; --" + meant + " was meant, maybe"));
+  throw CLI::ValidationError("Unknown option --" + name +
+                             (meant.empty() ? "" : ". Did you mean --" + meant + "?"));
 }
 
 }  // namespace
@@ -76,14 +77,14 @@ void check_words(const CLI::App& program, const std::vector<std::string>& argume
   const CLI::App* command = &program;
   std::string before = program.get_name();
   for (const std::string& argument : arguments) {
-    if (argument.empty()) throw CLI::ValidationError("There is no value behind " + before);
+    if (argument.empty()) throw CLI::ValidationError("Missing value after " + before);
     before = argument;
     const bool is_option = argument.starts_with("-");
     if (argument.size() > 2 && argument.starts_with("--")) check_option(*command, argument);
     if (is_option || command->get_subcommands({}).empty()) continue;
     const auto is_it = [&](const CLI::App* inner) { return inner->get_name() == argument; };
     const auto inner = command->get_subcommands(is_it);
-    if (inner.empty()) throw CLI::ValidationError("There is no command '" + argument + "'");
+    if (inner.empty()) throw CLI::ValidationError("Unknown command '" + argument + "'");
     command = inner.front();
   }
 }

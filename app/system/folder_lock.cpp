@@ -26,8 +26,8 @@ Result<FolderLock> FolderLock::take(const std::string& folder) {
   if (lock.descriptor_ >= 0 && flock(lock.descriptor_, LOCK_EX | LOCK_NB) != 0 &&
       errno == EWOULDBLOCK) {
     return Error(ErrorCode::invalid_argument,
-                 "Another process writes its checkpoints to " + folder +
-                     ": name a folder for each, or they remove one another's.");
+                 "Another process is writing checkpoints to " + folder +
+                     ". Give each process its own --checkpoints folder.");
   }
   return lock;
 }

@@ -34,7 +34,7 @@ const sigset_t& leaving_signals() {
 constexpr std::chrono::milliseconds grace(800);
 constexpr timespec one_wait{0, 50'000'000};
 constexpr const char* leaves_soon =
-    "moshpit: ends as soon as its work is safe; another signal ends it at once\n";
+    "moshpit: saving before exit; another signal (Ctrl+C) exits immediately\n";
 
 }  // namespace
 

@@ -15,7 +15,7 @@ void write(std::FILE* file, const std::string& text) {
   const bool written = std::fputs(text.c_str(), file) >= 0 && std::fflush(file) == 0;
   static std::atomic_flag told;
   if (written || errno != EPIPE || told.test_and_set()) return;
-  std::fputs("moshpit: leaving, because nobody reads what this program says any more\n", stderr);
+  std::fputs("moshpit: exiting, because the output pipe was closed\n", stderr);
   kill(getpid(), SIGTERM);
 }
 

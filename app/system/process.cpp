@@ -65,7 +65,8 @@ Result<Process> Process::start_other(const std::string& program,
 Result<Process> Process::start(const std::string& program, std::vector<std::string> words,
                                const std::string& error_file) {
   std::array<int, 2> pipe_ends{};
-  if (pipe2(pipe_ends.data(), O_CLOEXEC) != 0) return system_error("No pipe for a peer's output");
+  if (pipe2(pipe_ends.data(), O_CLOEXEC) != 0)
+    return system_error("Cannot create a pipe for a peer's output");
   const int flags = O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC;
   const int errors = error_file.empty() ? -1 : open(error_file.c_str(), flags, 0600);
   std::vector<char*> pointers;
@@ -83,7 +84,7 @@ Result<Process> Process::start(const std::string& program, std::vector<std::stri
   if (errors >= 0) close(errors);
   if (child < 0) {
     close(pipe_ends[0]);
-    return system_error("No process for a peer");
+    return system_error("Cannot start a peer process");
   }
   fcntl(pipe_ends[0], F_SETFL, O_NONBLOCK);
   return Process(child, pipe_ends[0]);

@@ -12,8 +12,7 @@ Result<std::string> make_folder(const std::string& name) {
   const auto place = std::filesystem::temp_directory_path(problem);
   std::string path = (place / (name + "-XXXXXX")).string();
   if (!problem && mkdtemp(path.data())) return path;
-  return Error(ErrorCode::io,
-               "The peers' files have no place: set TMPDIR to a folder that you may write to.");
+  return Error(ErrorCode::io, "Cannot create a temporary folder. Set TMPDIR to a writable folder.");
 }
 
 }  // namespace

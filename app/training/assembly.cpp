@@ -15,8 +15,8 @@ using Clock = std::chrono::steady_clock;
 constexpr auto glance = 200ms;
 
 constexpr const char* nobody_came =
-    "The other peers did not come: start them, see that they reach this machine's port, or start "
-    "the run with a lower --wait-for.";
+    "Timed out waiting for the other peers. Start them, check that they can reach this machine's "
+    "port, or start the run with a lower --min-peers.";
 
 struct Cell {
   std::uint32_t members = 0;
@@ -63,9 +63,10 @@ Result<Peer> start_or_join(const RunPlan& plan, const std::string& invite, PeerO
 bool has_begun(const Peer& peer) { return somebody_else_trains(peer, peer.members()); }
 
 std::string whom_it_awaits(std::size_t awaited, std::size_t there, std::chrono::seconds patience) {
-  if (there >= awaited) return "all are there: waiting until each has found its place on the grid";
+  if (there >= awaited)
+    return "all peers have joined; waiting for them to take their places on the grid";
   const std::size_t missing = awaited - there;
-  return fmt::format("waiting for {} more peer{}, at most {} s for the next one", missing,
+  return fmt::format("waiting for {} more peer{} (timeout: {} s for the next one)", missing,
                      missing == 1 ? "" : "s", patience.count());
 }
 

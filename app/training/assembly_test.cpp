@@ -30,9 +30,9 @@ TEST(Assembly, WhoeverJoinsWaitsForAsManyAsTheRunDoes) {
 }
 
 TEST(Assembly, NobodyWaitsForNobody) {
-  EXPECT_EQ(whom_it_awaits(3, 2, 60s), "waiting for 1 more peer, at most 60 s for the next one");
+  EXPECT_EQ(whom_it_awaits(3, 2, 60s), "waiting for 1 more peer (timeout: 60 s for the next one)");
   EXPECT_EQ(whom_it_awaits(2, 2, 60s),
-            "all are there: waiting until each has found its place on the grid");
+            "all peers have joined; waiting for them to take their places on the grid");
 }
 
 }  // namespace

@@ -11,12 +11,11 @@ constexpr int rounds_to_notice = 5;
 
 std::string alone_among(std::size_t connected) {
   if (connected == 0) {
-    return "No other peer is connected any more: this one trains on its own until somebody is "
-           "back.";
+    return "No other peer is connected. This peer trains alone until one connects.";
   }
   return fmt::format(
-      "The last {} rounds averaged with nobody, although {} other{} connected: 'moshpit status' "
-      "shows who is there, and whether they go on.",
+      "The last {} rounds found no peer to average with, although {} other{} connected. Run "
+      "'moshpit status INVITE' to see whether they make progress.",
       rounds_to_notice, connected, connected == 1 ? " is" : "s are");
 }
 

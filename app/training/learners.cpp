@@ -30,14 +30,14 @@ constexpr std::string_view torch_models[] = {"resnet-small", "resnet18",    "res
 
 // What to do about it.
 std::string same_data(const std::string& model) {
-  if (model.ends_with(drawn)) return "leave --data out";
+  if (model.ends_with(drawn)) return "The run uses synthetic digits, so omit --data";
   if (model.starts_with("albert")) {
-    return "name the same text, or with --pieces a copy of the file 'pieces' that is among "
-           "somebody's checkpoints";
+    return "Use the same text, or pass --tokenizer a copy of the file 'pieces' from another peer's "
+           "checkpoint folder";
   }
-  const std::string same_kind = "name data of the same kind with --data";
+  const std::string same_kind = "Pass --data a dataset with the same image size and classes";
   if (model.find(classes) == std::string::npos) return same_kind;
-  return same_kind + ", and have the same folders in train/, empty where you have no pictures";
+  return same_kind + ". train/ needs the same class folders, which may be empty";
 }
 
 // Whether the name of the model says that it has these pieces.
@@ -61,16 +61,19 @@ std::optional<Error> problem_with_place(const RunSettings& settings, const std::
   if (data.empty()) return std::nullopt;
   const auto place = std::filesystem::status(data, unread);
   if (place.type() == std::filesystem::file_type::not_found) {
-    return Error(ErrorCode::io, "There is no " + data + ": name data that are there with --data.");
+    return Error(ErrorCode::io, "The data path " + data + " does not exist. Check --data.");
   }
   // The files of a folder that cannot be listed may be open all the same.
   if (access(data.c_str(), std::filesystem::is_directory(place) ? X_OK : R_OK) != 0) {
-    return Error(ErrorCode::io,
-                 data + " cannot be read: check its permissions, or name others with --data.");
+    return Error(
+        ErrorCode::io,
+        data + " cannot be read. Check its permissions, or pass another path with --data.");
   }
   if (settings.model.starts_with("albert") || !is_text(data)) return std::nullopt;
-  return Error(ErrorCode::invalid_argument,
-               data + " is no folder of images: name one, or for text --model albert-tiny.");
+  return Error(
+      ErrorCode::invalid_argument,
+      data +
+          " is not a folder of images. Pass one with --data, or use --model albert-tiny for text.");
 }
 
 Result<Dataset> load_data(const std::string& folder) {
@@ -105,13 +108,13 @@ Result<Part> Part::parse(const std::string& text, std::size_t examples) {
   if (good && part.peers <= examples) return part;
   if (good) {
     return Error(ErrorCode::invalid_argument,
-                 fmt::format("The data have {} examples, which cannot be cut into {} parts: take "
-                             "more data, or fewer parts.",
+                 fmt::format("The dataset has only {} samples, too few for {} shards. Use more "
+                             "data, or fewer shards in --shard.",
                              examples, part.peers));
   }
-  return Error(ErrorCode::invalid_argument,
-               "'" + text + "' is no part of the training set: write I/N with I from 0 to N-1, " +
-                   "as 3/8.");
+  return Error(
+      ErrorCode::invalid_argument,
+      "'" + text + "' is not a valid --shard. Write I/N with I from 0 to N-1, " + "such as 3/8.");
 }
 
 bool needs_torch(const RunSettings& settings) {
@@ -121,7 +124,7 @@ bool needs_torch(const RunSettings& settings) {
 Result<std::unique_ptr<Learner>> make_learner(const RunSettings& settings, const OwnData& data) {
   if (settings.model != "mlp" && !needs_torch(settings)) {
     return Error(ErrorCode::invalid_argument,
-                 fmt::format("There is no model '{}': choose mlp or one of {}.", settings.model,
+                 fmt::format("Unknown model '{}'. Choose mlp or one of {}.", settings.model,
                              fmt::join(torch_models, ", ")));
   }
   const bool sound = settings.rate > 0 && std::isfinite(settings.rate) && settings.momentum >= 0 &&
@@ -129,19 +132,20 @@ Result<std::unique_ptr<Learner>> make_learner(const RunSettings& settings, const
                      std::isfinite(settings.weight_decay) && settings.warm_up >= 0 &&
                      settings.hidden > 0 && settings.hidden <= 4096;
   if (!sound) {
-    return Error(ErrorCode::invalid_argument,
-                 "A learning rate is above 0, a momentum from 0 to below 1, a decay or warm-up not "
-                 "negative, and there are 1 to 4096 hidden units.");
+    return Error(
+        ErrorCode::invalid_argument,
+        "A hyperparameter is out of range: --lr must be above 0, --momentum at least 0 and below "
+        "1, --weight-decay and --warmup at least 0, and --hidden from 1 to 4096.");
   }
   if (settings.augment != "yes" && settings.augment != "no") {
-    return Error(ErrorCode::invalid_argument,
-                 "Photographs are augmented, or not: write yes or no.");
+    return Error(ErrorCode::invalid_argument, "--augment must be yes or no.");
   }
   if (auto problem = problem_with_place(settings, data.folder)) return *std::move(problem);
   if (needs_torch(settings)) return make_torch_learner(settings, data);
   if (settings.optimizer != "sgd") {
     return Error(ErrorCode::invalid_argument,
-                 "The model mlp is trained with sgd: choose that, or a model of LibTorch.");
+                 "The model mlp supports only --optimizer sgd. For adam or lamb, choose a ResNet "
+                 "or ALBERT model.");
   }
   auto loaded = load_data(data.folder);
   if (!loaded) return loaded.error();
@@ -159,8 +163,8 @@ Result<std::unique_ptr<Learner>> make_learner_for(const std::string& model,
   if (has_pieces(model, kept)) data.pieces = kept;
   auto learner = make_learner(settings, data);
   if (!learner || (*learner)->name() == model) return learner;
-  return Error(ErrorCode::incompatible, "This run trains '" + model + "' and your data make '" +
-                                            (*learner)->name() + "': " + same_data(model) + ".");
+  return Error(ErrorCode::incompatible, "This run trains '" + model + "', but your data gives '" +
+                                            (*learner)->name() + "'. " + same_data(model) + ".");
 }
 
 std::string pieces_in(const std::string& checkpoints) { return checkpoints + "/pieces"; }

@@ -36,7 +36,8 @@ TEST_F(Learners, WhoLacksPicturesOfAClassHasItsFolder) {
   fs::remove_all(folder_ / "train/dog");
   const auto refused = make_learner_for(model, settings, data, "");
   ASSERT_FALSE(refused.ok());
-  EXPECT_NE(refused.error().message().find("empty where you have no pictures"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("same class folders, which may be empty"),
+            std::string::npos);
   fs::create_directory(folder_ / "train/dog");
   EXPECT_TRUE(make_learner_for(model, settings, data, "").ok());
 }
@@ -45,7 +46,7 @@ TEST_F(Learners, WhatIsNoFolderOfImagesIsCalledWhatItIs) {
   const auto complaint = [](const fs::path& data) {
     return make_learner(RunSettings(), {data.string(), "0/1", ""}).error().message();
   };
-  EXPECT_NE(complaint(folder_ / "nowhere").find("There is no "), std::string::npos);
+  EXPECT_NE(complaint(folder_ / "nowhere").find("does not exist"), std::string::npos);
   const fs::path books = folder_ / "books";
   fs::create_directory(books);
   EXPECT_NE(complaint(books).find("train-images"), std::string::npos);

@@ -101,7 +101,7 @@ bool LocalBatches::has_read() {
   if (problem) {
     output_.event(
         {{"event", "left_out"}, {"peer", peer_.id().text()}, {"problem", problem->message()}});
-    output_.say("left out: " + problem->message());
+    output_.say("skipped unreadable data: " + problem->message());
   }
   const bool nothing_read = problem && problem->code() == ErrorCode::io;
   interrupt_.pause(outage_.note(!nothing_read, std::chrono::steady_clock::now()));
@@ -109,7 +109,7 @@ bool LocalBatches::has_read() {
 }
 
 Evaluation LocalBatches::evaluate() {
-  output_.say("looking at the test data");
+  output_.say("evaluating on the test set");
   const auto goes_on = [this] {
     effort_.rest();
     return !interrupt_.requested();

@@ -75,7 +75,8 @@ AlbertOptions albert_of(const RunSettings& settings) {
 void say_what_is_read(const OwnData& own) {
   if (!is_terminal(STDERR_FILENO)) return;
   const char* const more =
-      own.pieces.empty() ? " and learning its pieces of words, which --pieces FILE keeps" : "";
+      own.pieces.empty() ? " and training a tokenizer (--tokenizer FILE saves it for next time)"
+                         : "";
   std::fputs(("reading " + own.folder + more + "\n").c_str(), stderr);
 }
 
@@ -83,12 +84,12 @@ Result<std::unique_ptr<Learner>> make_albert(const RunSettings& settings, const 
   const AlbertOptions options = albert_of(settings);
   if (own.folder.empty()) {
     return Error(ErrorCode::invalid_argument,
-                 "A language model needs text: name a file or folder of it with --data.");
+                 "ALBERT needs text. Pass a text file or folder with --data.");
   }
   if (settings.sequence < 8 || settings.sequence > options.positions || settings.vocabulary < 64 ||
       settings.vocabulary > 65536) {
     return Error(ErrorCode::invalid_argument,
-                 "A sequence has from 8 to 512 tokens, and a vocabulary from 64 to 65536 pieces.");
+                 "--sequence must be from 8 to 512, and --vocabulary from 64 to 65536.");
   }
   say_what_is_read(own);
   const auto text = read_text(own.folder);

@@ -34,21 +34,22 @@ constexpr auto download_takes = 30s;
 constexpr auto download_of_the_end_takes = 10s;
 
 constexpr const char* without_state =
-    "Nobody gave this peer the state of the run: what it learns counts when it has averaged with "
-    "others, and no checkpoints are written until then.";
+    "Warning: this peer could not download the model from any other peer. Its training does not "
+    "count, and it writes no checkpoints, until it has averaged with others.";
 constexpr const char* nothing_is_kept =
-    "The model is not kept: --save FILE writes it at the end, --checkpoints DIR every minute.";
+    "The model will not be saved. Pass --save FILE for the final parameters, or --checkpoints DIR "
+    "for a checkpoint every minute.";
 constexpr const char* state_is_lost =
-    "Nobody is left who has the state of this run: take a fresh invite if it goes on elsewhere, or "
-    "start it again from a checkpoint with 'moshpit run --resume DIR'.";
+    "No reachable peer has this run's model. If the run continues elsewhere, join with a fresh "
+    "invite; otherwise restart it with 'moshpit run --resume DIR'.";
 constexpr const char* run_is_over =
-    "This run is over: it has made all its steps. Start another one with 'moshpit run'.";
+    "This run has already finished. Start a new one with 'moshpit run'.";
 constexpr const char* diverged_here =
-    "The training diverges, its loss is no number any more: take a lower --rate, and go on from "
-    "the last checkpoint if there is one.";
+    "Training has diverged: the loss is NaN or infinite. Start again with a lower --lr, or resume "
+    "from the last checkpoint if there is one.";
 constexpr const char* nothing_is_saved =
-    "Nothing was saved now, because the loss was no number a moment ago: go on from the last "
-    "checkpoint if there is one.";
+    "Nothing was saved, because a recent loss was NaN or infinite. Resume from the last checkpoint "
+    "if there is one.";
 
 Error diverged() { return Error(ErrorCode::bad_data, diverged_here); }
 
@@ -104,7 +105,7 @@ class LocalWork {
     // The others may take a minute, and somebody here lose patience.
     if (is_worth_keeping()) write_checkpoint();
     if (has_result()) files_.save(unfinished(options_.save));
-    output_.say("all steps are made: averaging for the last time with whoever is there");
+    output_.say("all steps done; averaging for the last time with the remaining peers");
     const auto report = trainer_.finish();
     teller_.tell_rounds();
     if (!report && interrupt_.requested()) return leave();
@@ -145,7 +146,7 @@ class LocalWork {
     const std::string problem = file ? "" : file.error().message();
     output_.event({{"event", "checkpoint"}, {"file", file ? *file : ""}, {"problem", problem}});
     if (file) return std::nullopt;
-    output_.say("no checkpoint was written: " + problem);
+    output_.say("Warning: no checkpoint was written. " + problem);
     return file.error();
   }
 
@@ -162,7 +163,7 @@ class LocalWork {
     if (!has_result()) return;
     const std::string file = unfinished(options_.save);
     if (files_.save(file)) {
-      output_.say("the parameters so far are in " + file);
+      output_.say("saved the unfinished parameters to " + file);
     } else {
       output_.fail(not_written(file));
     }
@@ -194,7 +195,7 @@ class LocalWork {
   }
 
   int leave_without_test() const {
-    output_.say("the training was finished, and the test is left out");
+    output_.say("training is complete; the evaluation was interrupted");
     tell_where_it_is();
     return Interrupt::exit_code;
   }
@@ -205,10 +206,10 @@ class LocalWork {
   }
 
   int say_farewell() const {
-    output_.say(fmt::format("left after {} local steps", trainer_.local_steps()));
+    output_.say(fmt::format("left the run after {} local steps", trainer_.local_steps()));
     if (const auto step = files_.step_kept()) {
       output_.say(
-          fmt::format("when nobody trains any more, 'moshpit run --resume {}' goes on from {}",
+          fmt::format("if all peers have stopped, 'moshpit run --resume {}' resumes from {}",
                       options_.checkpoints, how_far(peer_.plan(), *step, 0)));
     }
     return Interrupt::exit_code;

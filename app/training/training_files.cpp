@@ -33,30 +33,30 @@ std::optional<Error> check_folder(const std::string& folder, const Peer& peer, s
   std::error_code problem;
   std::filesystem::create_directories(folder, problem);
   if (problem || access(folder.c_str(), W_OK) != 0) {
-    return Error(ErrorCode::io,
-                 "No checkpoints can be written to " + folder + ": name a folder that is yours.");
+    return Error(ErrorCode::io, "Cannot write checkpoints to " + folder +
+                                    ". Pass --checkpoints a writable folder.");
   }
   const auto newest = load_newest_checkpoint(folder);
   if (!newest || newest->checkpoint.run == peer.run()) return std::nullopt;
   if (!is_same_training(newest->checkpoint.plan, peer.plan())) {
     return Error(ErrorCode::invalid_argument,
-                 fmt::format("{} is of another training, of {}, and would be removed in time: name "
-                             "another folder.",
+                 fmt::format("{} belongs to a different training run ({}), and new checkpoints "
+                             "would replace it. Pass another folder with --checkpoints.",
                              newest->file, newest->checkpoint.plan.model));
   }
   if (newest->checkpoint.step <= step) return std::nullopt;
   if (peer.started_the_run()) {
-    return Error(ErrorCode::invalid_argument,
-                 fmt::format("{} has step {} of such a training: go on from there with 'moshpit "
-                             "run --resume {}', or name another folder.",
-                             folder, newest->checkpoint.step, folder));
+    return Error(
+        ErrorCode::invalid_argument,
+        fmt::format("{} already holds a checkpoint at averaging step {}. Continue from it with "
+                    "'moshpit run --resume {}', or pass another folder with --checkpoints.",
+                    folder, newest->checkpoint.step, folder));
   }
-  return Error(
-      ErrorCode::invalid_argument,
-      fmt::format("{} is of step {}, and this run is at {}: join when it is further, or "
-                  "name another folder. Only where the run has stopped, start it anew from "
-                  "there with 'moshpit run --resume {}'.",
-                  newest->file, newest->checkpoint.step, step, folder));
+  return Error(ErrorCode::invalid_argument,
+               fmt::format("{} is from averaging step {}, ahead of this run at step {}. Join "
+                           "later, or pass another folder with --checkpoints. If the run has "
+                           "stopped, restart it with 'moshpit run --resume {}'.",
+                           newest->file, newest->checkpoint.step, step, folder));
 }
 
 // False if there is one and it cannot be written. What is there already has been safe for longer.
@@ -94,8 +94,8 @@ Result<std::string> keep_checkpoint(const TrainingOptions& options, const Checkp
   auto file = save_checkpoint(options.checkpoints, checkpoint, options.keep);
   const std::string beside = pieces_in(options.checkpoints);
   if (!file || save_vocabulary(beside, learner)) return file;
-  return Error(ErrorCode::io, "The pieces of words cannot be written to " + beside +
-                                  ": see that the disk has room.");
+  return Error(ErrorCode::io,
+               "Cannot write the tokenizer to " + beside + ". Check the free disk space.");
 }
 
 Duration pause_between_checkpoints(const TrainingOptions& options, Duration took) {
@@ -107,15 +107,14 @@ Duration pause_between_checkpoints(const TrainingOptions& options, Duration took
 Error not_written(const std::string& file) {
   std::error_code unknown;
   const bool has_unfinished = std::filesystem::exists(unfinished(file), unknown);
-  return Error(
-      ErrorCode::io,
-      "The parameters cannot be written to " + file +
-          ": see that its folder is there and yours, and has room." +
-          (has_unfinished ? " Those of before the end are in " + unfinished(file) + "." : ""));
+  return Error(ErrorCode::io,
+               "Cannot write the parameters to " + file +
+                   ". Check that its folder exists, is writable and has free space." +
+                   (has_unfinished ? " An earlier copy is in " + unfinished(file) + "." : ""));
 }
 
 std::string where_the_parameters_are(const TrainingOptions& options) {
-  if (!options.save.empty()) return "the parameters are in " + options.save;
+  if (!options.save.empty()) return "saved the parameters to " + options.save;
   if (options.checkpoints.empty()) return "";
   const std::string& folder = options.data.folder;
   return fmt::format("'moshpit run --resume {}{} --save FILE' writes the parameters to a file",

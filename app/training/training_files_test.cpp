@@ -86,7 +86,7 @@ TEST(TrainingFiles, WhoeverHasTrainedIsToldWhereTheParametersAre) {
       where_the_parameters_are(options),
       "'moshpit run --resume kept --data images --save FILE' writes the parameters to a file");
   options.save = "file";
-  EXPECT_EQ(where_the_parameters_are(options), "the parameters are in file");
+  EXPECT_EQ(where_the_parameters_are(options), "saved the parameters to file");
 }
 
 // One that takes as long as the time between two would be all that a peer does.

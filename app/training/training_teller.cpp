@@ -44,9 +44,8 @@ void TrainingTeller::tell_result(const Evaluation& test) const {
                  {"steps_given", trainer_.local_steps_given()},
                  {"accuracy", test.accuracy},
                  {"loss", test.loss}});
-  output_.say(
-      fmt::format("finished: {:.2f} % of the test data right after {} local steps of this peer",
-                  100 * test.accuracy, trainer_.local_steps()));
+  output_.say(fmt::format("finished: test accuracy {:.2f} % after {} local steps on this peer",
+                          100 * test.accuracy, trainer_.local_steps()));
 }
 
 bool TrainingTeller::progress_is_due() const {

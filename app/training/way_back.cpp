@@ -67,8 +67,9 @@ WayBack::WayBack(const Peer& peer, std::string identity, std::string command, co
       const bool was_written =
           std::exchange(written, !invite || note_way_back(*invite, identity, command));
       if (was_written && !written) {
-        output.say("whom this peer knows cannot be written to " + file_beside(identity) +
-                   ": it comes back only while those live whom its invite names");
+        output.say("Warning: cannot write the list of known peers to " + file_beside(identity) +
+                   ". After a restart, this peer can rejoin only through the peers in its invite. "
+                   "Make the folder writable.");
       }
       if (invite) next = noted_every;
     }

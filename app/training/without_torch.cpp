@@ -26,10 +26,9 @@ std::string torch_program() {
 }
 
 Error not_there() {
-  return Error(
-      ErrorCode::invalid_argument,
-      "This needs LibTorch, and this moshpit was built without it: run script/setup --torch "
-      "and build again. 'moshpit run --model mlp' does without.");
+  return Error(ErrorCode::invalid_argument,
+               "ResNet and ALBERT need LibTorch, and this moshpit was built without it. Run "
+               "'script/setup --torch', or use --model mlp.");
 }
 
 }  // namespace

@@ -42,5 +42,5 @@ export function drawCurve(drawing, moments) {
     .setAttribute("d", `M${line(4).join("L")}L${line(2).reverse().join("L")}Z`);
   part(drawing, "mean", "path", "mean").setAttribute("d", `M${line(3).join("L")}`);
   const time = set(part(drawing, "time", "text"), { x: width, y: height - 4 });
-  set(time, { "text-anchor": "end" }).textContent = `the last ${duration(end - start)}`;
+  set(time, { "text-anchor": "end" }).textContent = `last ${duration(end - start)}`;
 }

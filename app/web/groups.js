@@ -12,7 +12,7 @@ const peers = new Map();
 
 // "(2,*)": the digits that the members of a group have in common, in the order of the grid.
 function keysOf(run) {
-  const present = new Set(run.members.map((member) => member.place || "on its way"));
+  const present = new Set(run.members.map((member) => member.place || "no group"));
   const places = run.side ** (run.dimensions - 1);
   if (places > mostKeys || run.members.length === 0) return [...present].sort();
   const [some] = present;
@@ -92,7 +92,7 @@ export function drawGroups(drawing, run) {
   keep(drawing, groups, new Set(keys), makeGroup);
   keep(drawing, peers, new Set(run.members.map((member) => member.peer)), makePeer);
   for (const key of keys) {
-    const members = run.members.filter((member) => (member.place || "on its way") === key);
+    const members = run.members.filter((member) => (member.place || "no group") === key);
     const distance = members.length === 1 ? largest * 0.62 : largest * 0.7;
     const room = (Math.PI * distance) / Math.max(members.length, 3);
     const radius = Math.min(largest * 0.24, room * 0.8, 20);

@@ -1,6 +1,8 @@
 // What happened, the latest first, and the table of all members.
 import { amount, brief, colour, duration, loss } from "/words.js";
 
+const statusNames = { begins: "starting", trains: "training", quiet: "stalled", lost: "lost" };
+
 function line(kind, className, text) {
   const made = document.createElement(kind);
   made.className = className;
@@ -16,7 +18,7 @@ export function drawEvents(list, run) {
                 line("span", "", event.sentence));
     return made;
   });
-  if (lines.length === 0) lines.push(line("li", "note", "Nobody came or went since you look."));
+  if (lines.length === 0) lines.push(line("li", "note", "No peer has joined or left yet."));
   list.replaceChildren(...lines);
 }
 
@@ -28,7 +30,8 @@ function row(member) {
   dot.style.background = colour(member.peer);
   name.append(dot, brief(member.peer));
   const number = (text) => line("td", "number", text);
-  made.append(name, line("td", "", member.state), line("td", "", member.place || "on its way"),
+  made.append(name, line("td", "", statusNames[member.state]),
+              line("td", "", member.place || "no group"),
               number(amount(member.step)), number(amount(member.local_steps)),
               number(amount(member.local_steps_per_second)),
               number(member.local_steps === 0 ? "–" : loss(member.loss)),

@@ -165,9 +165,9 @@ Result<LivePage> LivePage::open(const Peer& peer, const std::string& address) {
   if (!parsed) return parsed.error();
   auto server = std::make_unique<Server>(peer, *parsed);
   if (server->listen(*parsed)) return LivePage(std::move(server));
-  return Error(ErrorCode::address_in_use,
-               "The live page cannot be opened at " + parsed->text() +
-                   ": name a free port, or 0 for any, and no host but one of this machine.");
+  return Error(ErrorCode::address_in_use, "Cannot serve the live page at " + parsed->text() +
+                                              ". Pass --page a free port (0 picks one) and, if you "
+                                              "give a host, an address of this machine.");
 }
 
 LivePage::LivePage(std::unique_ptr<Server> server) : server_(std::move(server)) {}

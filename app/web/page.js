@@ -22,11 +22,11 @@ function drawFigures(run) {
     .map((member) => member.loss);
   const mean = losses.reduce((sum, one) => sum + one, 0) / losses.length;
   const isDiverged = losses.length === 0 && working.some((member) => member.local_steps > 0);
-  show("model", `${run.model}, ${run.mode} on the grid ${run.grid}`);
+  show("model", `${run.model}, mode ${run.mode}, grid ${run.grid}`);
   show("step", amount(run.step));
   show("steps", run.steps > 0 ? `of ${amount(run.steps)} averaging steps` : "averaging steps");
   const left = run.seconds_left === null ? "–" : duration(run.seconds_left);
-  show("left", isOver(run) ? "nothing" : left);
+  show("left", isOver(run) ? "0 s" : left);
   show("peers", amount(working.length));
   show("speed", amount(speed));
   show("loss", losses.length > 0 ? loss(mean) : isDiverged ? loss(null) : "–");
@@ -55,7 +55,7 @@ async function look() {
     draw(run);
     tellConnection(run.end && !isOver(run) ? "lost" : "live", run.end || "live");
   } catch {
-    tellConnection("lost", "the program that shows this has ended");
+    tellConnection("lost", "disconnected from moshpit");
   }
   setTimeout(look, oncePerSecond);
 }

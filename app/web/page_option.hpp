@@ -14,8 +14,7 @@ namespace moshpit {
 inline CLI::Option* declare_page(CLI::App& command, std::string& address) {
   return command.add_option(
       "--page", address,
-      "[HOST:]PORT of a page that shows the run as it goes; without a host for browsers on this "
-      "machine only; port 0: any free one");
+      "Serve a live page of the run. Without HOST it is local only; port 0 is any free port");
 }
 
 // And says where it is.
@@ -24,7 +23,7 @@ inline Result<LivePage> open_page(const Peer& peer, const std::string& address,
   auto page = LivePage::open(peer, address);
   if (!page) return page;
   output.event({{"event", "page"}, {"url", page->url()}});
-  output.say("The run as it goes:  " + page->url());
+  output.say("Live page: " + page->url());
   return page;
 }
 

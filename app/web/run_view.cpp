@@ -27,8 +27,8 @@ constexpr std::size_t most_events = 100;
 constexpr std::size_t most_losses = 16'384;
 
 std::string_view how(LossReason reason) {
-  if (reason == LossReason::refused) return "it sent what is not allowed in";
-  return reason == LossReason::silent ? "it fell silent" : "its links closed";
+  if (reason == LossReason::refused) return "it sent invalid data";
+  return reason == LossReason::silent ? "it stopped responding" : "it disconnected";
 }
 
 }  // namespace
@@ -60,8 +60,8 @@ void RunView::update(const MemberStatus& status, Time now) {
   member.status = status;
   member.steps.reached(status.local_steps, now);
   member.looks_without_it = 0;
-  if (is_new && second_ > 0) tell(status.id, "came", "came");
-  if (moved && (member.quiet || member.lost)) tell(status.id, "back", "goes on");
+  if (is_new && second_ > 0) tell(status.id, "came", "joined");
+  if (moved && (member.quiet || member.lost)) tell(status.id, "back", "is training again");
   if (moved) member.quiet = member.lost = false;
 }
 
@@ -87,14 +87,14 @@ void RunView::look_for_the_quiet(Time now) {
         usual && member.steps.still(now) > std::max(quiet_at_least, quiet_after * *usual);
     const bool is_news = is_quiet && !member.quiet && !member.lost;
     member.quiet = is_quiet;
-    if (is_news) tell(peer, "quiet", "has not told of any work for a while");
+    if (is_news) tell(peer, "quiet", "has reported no progress for a while");
   }
 }
 
 void RunView::forget_those_gone(const std::set<PeerId>& there) {
   for (auto& [peer, member] : members_) {
     if (there.contains(peer) || ++member.looks_without_it < looks_until_gone) continue;
-    if (!member.lost) tell(peer, "gone", "is gone");
+    if (!member.lost) tell(peer, "gone", "left");
   }
   std::erase_if(members_, [](const auto& entry) {
     return entry.second.looks_without_it >= looks_until_gone;

@@ -6,7 +6,7 @@ export function amount(value) {
 }
 
 export function loss(value) {
-  return value === null ? "no number" : value.toPrecision(3);
+  return value === null ? "NaN" : value.toPrecision(3);
 }
 
 export function duration(seconds) {

@@ -87,14 +87,14 @@ class Addresses(ProgramTest):
     def test_a_name_that_no_host_has(self):
         address = "no..name:%d" % free_port()
         said = run("run", "--hidden", "4", "--steps", "16", "--advertise", address).stdout
-        self.assertIn("finds no host for --advertise " + address, said)
+        self.assertIn("cannot resolve the host of --advertise " + address, said)
 
     def test_the_sentence_is_printed_without_json(self):
         words = ("--hidden", "4", "--check-averaging", *HERE, "--advertise", "127.0.0.1:1")
         check = self.member("run", "--grid", "2", "--check-averaging", "--wait-for", "2")
         result = run("join", check.next("member")["invite"], *words)
         self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertEqual(result.stdout.count("Nobody can connect to 127.0.0.1:1 "), 1)
+        self.assertEqual(result.stdout.count("peers cannot connect to 127.0.0.1:1 "), 1)
         self.assertNotIn("start the run with", result.stdout)  # somebody else did
 
     def test_wrong_words(self):

@@ -168,7 +168,7 @@ class WrongInput(ProgramTest):
             taken.listen()
             port = taken.getsockname()[1]
             result = run("run", "--hidden", "4", "--listen", "127.0.0.1:%d" % port)
-            self.refused(result, str(port), "another program")
+            self.refused(result, str(port), "already in use")
 
     def test_another_model(self):
         first = self.member("run", "--hidden", "4", "--steps", "1000000000")
@@ -179,7 +179,8 @@ class WrongInput(ProgramTest):
     def test_missing_and_damaged_data(self):
         with tempfile.TemporaryDirectory() as folder:
             self.refused(run("run", "--data", folder), "train-images")
-            self.refused(run("run", "--data", folder + "/nowhere"), "There is no " + folder)
+            self.refused(run("run", "--data", folder + "/nowhere"),
+                         folder + "/nowhere does not exist")
             for name, header in IMAGES:
                 with gzip.open(os.path.join(folder, name + ".gz"), "wb") as file:
                     file.write(struct.pack(">%dI" % len(header), *header) + b"\0" * 5)
@@ -201,9 +202,11 @@ class WrongInput(ProgramTest):
                 self.refused(run(*words, OPENSSL_CONF=settings.name), "FIPS")
 
     def test_wrong_words(self):
-        self.refused(run("runn"), "no command 'runn'")
-        self.refused(run("run", "--outbound-only"), "accepts no connections")
+        self.refused(run("runn"), "Unknown command 'runn'")
+        self.refused(run("run", "--outbound-only"), "must accept incoming connections")
         self.refused(run("demo", "--data", ""), "--data")
+        self.refused(run("run", "--batch"), "Missing value after --batch")
+        self.refused(run("run", "--batch", "1", "--batch", "2"), "--batch is given more than once")
         self.refused(run("bench", "kill", "--at", "0"), "0.01")
         self.refused(run("run", "--grid", "2x3"), "grid")
         self.refused(run("run", "--shard", "8/8", "--hidden", "4"), "8/8")
@@ -211,7 +214,7 @@ class WrongInput(ProgramTest):
         self.refused(run("run", "--check-averaging", "--save", "/nowhere/vector"), "/nowhere")
         self.assertNotEqual(run("run", "--no-such-option").returncode, 0)
         for words in (("--grid", "4"), ("--wait-for", "2")):
-            self.refused(run("join", "moshpit1:abc", *words), "whoever starts it")
+            self.refused(run("join", "moshpit1:abc", *words), "the first peer sets it")
 
     def test_wrong_experiments(self):
         averaging = ("simulate", "averaging")
@@ -257,8 +260,16 @@ class Manners(ProgramTest):
 
     def test_help_of_join_has_no_values_that_the_run_decides(self):
         text = run("join", "--help").stdout
-        for value in ("=mlp", "=127.0.0.1:0"):
+        for value in ("default: mlp", "default: 127.0.0.1:0"):
             self.assertNotIn(value, text)
+
+    def test_help_of_run_is_by_subject_with_the_preferred_names(self):
+        text = run("run", "--help").stdout
+        self.assertRegex(text, r"\nTraining:\n(  .*\n)*  --lr X ")
+        self.assertRegex(text, r"\nOther options:\n  -h, --help .*\n  --config .*\n\n")
+        self.assertNotRegex(text, r"--(rate|outer-rate|warm-up|pieces|effort|wait-for)[ ,]")
+        self.assertNotIn("--check-", text)
+        self.assertLessEqual(max(map(len, text.splitlines())), 100)
 
     def test_id_stays_and_is_private(self):
         with tempfile.TemporaryDirectory() as folder:

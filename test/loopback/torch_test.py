@@ -162,7 +162,7 @@ class Torch(ProgramTest):
                                 "--vocabulary", "100", "--steps", "8", "--wait-for", "2",
                                 "--data", texts[0], *shared)
             invite = first.next("member")["invite"]
-            self.refused(run("join", invite, "--data", texts[1]), "your data make")
+            self.refused(run("join", invite, "--data", texts[1]), "your data gives")
             second = self.member("join", invite, "--data", texts[1], *shared)
             for member in (first, second):
                 self.assertLess(member.next("finished")["loss"], 7)

@@ -190,7 +190,7 @@ class Checkpoints(ProgramTest):
             os.mkdir(os.path.join(folder, "step-%020d.checkpoint.unfinished" % 0))  # in the way
             short = ("run", "--hidden", "4", "--steps", "16", "--checkpoints")
             self.refused(run(*short, folder), folder)
-            self.refused(run(*short, folder + "/lock"), "name a folder")  # it is a file
+            self.refused(run(*short, folder + "/lock"), "a writable folder")  # it is a file
 
     def test_a_run_that_is_over_goes_on_with_more_steps(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -212,7 +212,7 @@ class Checkpoints(ProgramTest):
             invite = first.next("member")["invite"]
             while first.next("step")["step"] < 20:
                 pass
-            self.refused(run("join", invite, "--checkpoints", folder), "another training")
+            self.refused(run("join", invite, "--checkpoints", folder), "different training run")
 
     def test_who_leaves_early_spoils_no_finished_model(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -243,11 +243,11 @@ class Checkpoints(ProgramTest):
     def test_whoever_leaves_the_last_test_out_has_a_finished_training(self):
         with tempfile.TemporaryDirectory() as folder:
             file = os.path.join(folder, "parameters")
-            said = self.said("looking at the test data", "run", "--hidden", "512", "--batch", "4",
+            said = self.said("evaluating on the test set", "run", "--hidden", "512", "--batch", "4",
                              "--steps", "16", "--effort", "0.1" if SLOW else "0.01", "--save", file)
-            self.assertIn("the training was finished", said)
-            self.assertIn("the parameters are in " + file, said)
-            self.assertNotIn("left after", said)
+            self.assertIn("training is complete", said)
+            self.assertIn("saved the parameters to " + file, said)
+            self.assertNotIn("left the run after", said)
 
     def test_after_a_power_cut_it_says_how_to_go_on_at_once(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -262,8 +262,8 @@ class Checkpoints(ProgramTest):
                 first.next("checkpoint", time_limit)
             first.leave()
             other.leave()
-            said = self.said("looking whether", *command)
-            self.assertIn("'moshpit run --resume %s' goes on at once" % kept, said)
+            said = self.said("Checking whether", *command)
+            self.assertIn("'moshpit run --resume %s' resumes immediately" % kept, said)
 
     def test_only_impatience_ends_it_before_its_work_is_safe(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -366,12 +366,12 @@ class Checkpoints(ProgramTest):
     def test_what_diverges_overwrites_nothing(self):
         with tempfile.TemporaryDirectory() as folder:
             done = run(*DIVERGING, "--checkpoints", folder, "--checkpoint-seconds", "0")
-            self.assertIn("diverges", done.stdout)
+            self.assertIn("has diverged", done.stdout)
             self.assertEqual(os.listdir(folder), ["lock"])
 
     def test_whoever_leaves_while_it_diverges_is_told_that_nothing_is_saved(self):
         with tempfile.TemporaryDirectory() as folder:
-            said = self.said("The training diverges", "run", "--hidden", "16", "--steps",
+            said = self.said("Training has diverged", "run", "--hidden", "16", "--steps",
                              "1000000000", "--rate", "1e20", "--checkpoints", folder)
             self.assertIn("Nothing was saved", said)
 
@@ -399,7 +399,7 @@ class Checkpoints(ProgramTest):
             write_blank_images(images)
             self.member("run", "--hidden", "16", "--steps", "64", "--checkpoints", folder).ends()
             self.refused(run("run", "--resume", folder, "--steps", "640", "--data", images),
-                         "drawn digits", "leave --data out")
+                         "drawn digits", "omit --data")
 
     def test_no_checkpoint(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -451,7 +451,7 @@ class Settings(ProgramTest):
         for text, word in (("colour = 2\n", "colour"), ("rate = [1]\n", "rate"),
                            ("rate = \n", "line 1"), ('mode = "fast"\n', "mode")):
             self.refused(run("run", self.file(text)), word)
-        self.refused(run("run", "nowhere.toml"), "nowhere.toml: name a TOML file")
+        self.refused(run("run", "nowhere.toml"), "nowhere.toml does not exist")
 
     def test_one_file_for_all(self):
         file = self.file('hidden = 4\nsteps = 1000000000\nmode = "outer"\nperiod = 8\n')
@@ -470,10 +470,10 @@ class Settings(ProgramTest):
         self.refused(run("join", invite, other, MOSHPIT_MODE="collective"),
                      "mode is outer and not collective, codec is bf16 and not fp32, "
                      "period-seconds is 0.3 and not 0.5, state-codec is bf16 and not fp32, "
-                     "outer-rate is 0.3 and not 0.5:")
+                     "outer-lr is 0.3 and not 0.5. ")
 
     def test_wrong_settings(self):
-        self.refused(run("run", "--rate", "-1"), "rate")
+        self.refused(run("run", "--rate", "-1"), "--lr must be above 0")
         self.refused(run("run", "--optimizer", "sgdd"), "sgd")
         self.refused(run("run", "--mode", "collective", "--target-batch", "0"), "target-batch")
 
