@@ -228,7 +228,7 @@ class WrongInput(ProgramTest):
         self.refused(run(*averaging, "--plot", "/no/such/folder/a.svg"), "/no/such/folder/a.svg")
         self.refused(run("simulate", "mixing", "--peers", "8", "--groups", "9"), "1 to 8")
         self.assertNotEqual(run(*averaging, "--table", "--peers", "8").returncode, 0)
-        self.assertIn("'-8' is no whole number", run(*averaging, "--peers", "-8").stderr)
+        self.assertIn("'-8' is not a whole number", run(*averaging, "--peers", "-8").stderr)
         self.assertNotEqual(run("simulate").returncode, 0)
 
     def test_foreign_bytes_on_the_port(self):
