@@ -21,7 +21,7 @@ AveragingRun::Method AveragingRun::method_of(const AveragingPlan& plan, const Sc
                                              Random& random) {
   switch (plan.algorithm) {
     case Algorithm::all_reduce:
-      return AllReduce();
+      return PlainAllReduce();
     case Algorithm::gossip:
       return RingGossip();
     case Algorithm::exponential:

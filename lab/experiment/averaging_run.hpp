@@ -28,7 +28,7 @@ class AveragingRun {
   double error() const { return mean_squared_error(values_, initial_mean_); }
 
  private:
-  using Method = std::variant<AllReduce, RingGossip, ExponentialGraph, PushSum, RandomGroups,
+  using Method = std::variant<PlainAllReduce, RingGossip, ExponentialGraph, PushSum, RandomGroups,
                               FixedGrid, MovingKeys>;
 
   static Method method_of(const AveragingPlan& plan, const Scalars& values, Random& random);

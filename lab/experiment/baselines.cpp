@@ -34,7 +34,7 @@ double mean_over(std::span<const PeerIndex> group, const Scalars& values) {
 
 }  // namespace
 
-void AllReduce::average(const Round& round, Scalars& values) {
+void PlainAllReduce::average(const Round& round, Scalars& values) {
   if (!round.attendance.everybody()) return;
   values.assign(values.size(), mean_of(values));
 }

@@ -15,7 +15,7 @@
 namespace moshpit {
 
 // All average at once, exactly. One absent peer and the round has no result for anybody.
-class AllReduce {
+class PlainAllReduce {
  public:
   void average(const Round& round, Scalars& values);
 };

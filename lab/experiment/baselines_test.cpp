@@ -10,7 +10,7 @@ namespace {
 
 TEST(AllReduce, IsExactWhenAllAreThereAndDoesNothingElse) {
   World world(64, .02);  // all are there in about a quarter of the rounds
-  AllReduce method;
+  PlainAllReduce method;
   const Scalars before = world.values;
   int rounds = 0;
   for (world.play(method); !world.attendance.everybody(); world.play(method), ++rounds) {

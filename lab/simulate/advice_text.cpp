@@ -13,7 +13,7 @@ constexpr std::size_t columns = 100;
 
 std::string megabytes(double bytes) { return fmt::format("{:.4g} MB", bytes / 1e6); }
 
-std::string seconds(double seconds) { return fmt::format("{:.3g} s", seconds); }
+std::string seconds_text(double seconds) { return fmt::format("{:.3g} s", seconds); }
 
 std::string count_of(std::uint64_t count, const char* thing) {
   return fmt::format("{} {}{}", count, thing, count == 1 ? "" : "s");
@@ -87,12 +87,12 @@ std::string why_so_long(const AdvicePlan& plan, const Advised& best) {
       "Seconds: in a group of M, each peer sends and receives 2(M-1)/M of the vector, {} on "
       "average, which takes the slowest group {}; {} latencies of {:g} ms ({} for matchmaking, {} "
       "for the all-reduce, as measured in the simulator) add {}",
-      megabytes(round.bytes_per_peer), seconds(round.transfer_seconds),
+      megabytes(round.bytes_per_peer), seconds_text(round.transfer_seconds),
       matching_latencies + reducing_latencies, 1000 * plan.network.latency, matching_latencies,
-      reducing_latencies, seconds(round.latency_seconds));
+      reducing_latencies, seconds_text(round.latency_seconds));
   if (round.waiting_seconds > 0) {
     text += fmt::format(", and incomplete groups wait {} for more peers",
-                        seconds(round.waiting_seconds));
+                        seconds_text(round.waiting_seconds));
   }
   return text + ".";
 }
@@ -102,7 +102,7 @@ std::string about_unequal_lines(const RoundCost& round) {
       "Bandwidth: this assumes slices sized by bandwidth, where {:.0f} % of the peers are too slow "
       "to own one. With equal slices a round takes {}.",
       100 * round.peers_without_slice,
-      seconds(round.overhead_seconds() + round.equal_slices_seconds));
+      seconds_text(round.overhead_seconds() + round.equal_slices_seconds));
 }
 
 // Nothing if there is none.
@@ -115,8 +115,8 @@ const Advised* best_with(const std::vector<Advised>& ranked, Condition condition
 
 std::string described(const Advised& one) {
   return fmt::format("{} ({} of {}: {} per step)", short_text(one.candidate.grid),
-                     count_of(*one.rounds, "round"), seconds(one.candidate.round.seconds()),
-                     seconds(one.seconds_per_step()));
+                     count_of(*one.rounds, "round"), seconds_text(one.candidate.round.seconds()),
+                     seconds_text(one.seconds_per_step()));
 }
 
 // Of another number of dimensions: that is the choice that matters.
@@ -168,7 +168,7 @@ std::string advice_sentence(const Advised& best) {
   return fmt::format(
       "Use grid {} ({}) with {} per averaging step. A step takes {}, and each peer sends and "
       "receives {}.",
-      grid.text(), kind, count_of(*best.rounds, "round"), seconds(best.seconds_per_step()),
+      grid.text(), kind, count_of(*best.rounds, "round"), seconds_text(best.seconds_per_step()),
       megabytes(best.bytes_per_step()));
 }
 
