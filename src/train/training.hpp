@@ -8,14 +8,15 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <variant>
 #include <vector>
 
 #include "moshpit/peer.hpp"
 #include "moshpit/trained_model.hpp"
-#include "train/outer_optimizer.hpp"
-#include "train/slow_momentum.hpp"
+#include "train/collective_batch.hpp"
+#include "train/local_sgd.hpp"
+#include "train/outer_steps.hpp"
 #include "train/staleness.hpp"
-#include "train/weighted_mean.hpp"
 
 namespace moshpit {
 
@@ -48,7 +49,7 @@ class Training {
   // Whether steps may begin and be settled between two parts of a batch, whose gradients are being
   // added up. Not where the gradients themselves are averaged, nor where nobody works beside a
   // step.
-  bool goes_on_within_batch() const { return !gradients_ && plan_.overlap > 0; }
+  bool goes_on_within_batch() const { return !is_collective() && plan_.overlap > 0; }
   void settle(StepOutcome outcome);
   // The step will have no outcome: its work counts again.
   void abandon();
@@ -97,43 +98,29 @@ class Training {
  private:
   struct Over;
 
+  using AnyMode = std::variant<LocalSgd, CollectiveBatch, OuterSteps>;
+  static AnyMode mode_of(const RunPlan& plan, const TrainedModel& model, std::uint64_t step);
+
+  bool is_collective() const { return plan_.mode == TrainingMode::collective; }
   void write_state(std::span<float> state);
-  void write_change(std::span<float> change);
   bool has_run_away() const;
   void drop_what_is_not_finite();
-  void carry_what_was_done_alone();
-  std::span<const float> newest_sound_parameters() const;
   void note_statistics();
+  EndedStep ended(const StepOutcome& outcome) const;
   void settle_state(const StepOutcome& outcome);
-  void settle_parameters(const StepOutcome& outcome);
-  void settle_anchor(const StepOutcome& outcome);
   void settle_estimates(const StepOutcome& outcome, std::size_t begin, std::span<float> own);
   void forget_own_work();
-  void settle_change(const StepOutcome& outcome);
-  void take_gradients(const StepOutcome& outcome);
   void put_back();
   Values contribution(Averaged what);
-  Values where_the_parameters_are(const Values& given) const;
-  void look_ahead();
-  void look_back();
   std::span<float> averaged_parameters();
   std::span<float> averaged_memory();
 
   RunPlan plan_;
   TrainedModel model_;
-  std::optional<WeightedMean> gradients_;      // collective
-  std::optional<OuterOptimizer> outer_;        // outer
-  std::optional<SlowMomentum> slow_momentum_;  // Moshpit SGD, if the plan has one
-  Values snapshot_;                            // what the latest step was given
-  // Collective and overlapped: what the latest step did to the parameters, and where they are while
-  // the model's are ahead of them.
-  std::vector<float> latest_move_;
-  std::vector<float> here_;
-  std::vector<float> carried_;           // Moshpit SGD: the mean that the work since began from
+  AnyMode mode_;
+  Values snapshot_;                      // what the latest step was given
   std::vector<float> sound_statistics_;  // as the latest step of the state left them
   bool all_agreed_ = false;              // the latest step of the state found nothing to average
-  bool own_is_newest_ = false;           // the latest step, alone or in vain, changed nothing
-  bool went_back_ = false;               // after it ran away, and has learnt nothing since
   std::optional<StepUnderWay> under_way_;
   std::optional<Values> settled_;
   std::uint64_t steps_begun_;

@@ -1,0 +1,56 @@
+#include "train/outer_steps.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/chunks.hpp"
+#include "train/model_memory.hpp"
+
+namespace moshpit {
+
+OuterSteps::OuterSteps(const RunPlan& plan, TrainedModel model)
+    : model_(std::move(model)),
+      last_step_(plan.steps),
+      outer_(model_.parameters, plan.outer_rate, plan.outer_momentum) {}
+
+bool OuterSteps::add_batch(double) {
+  if (!has_finite_gradients(model_)) return false;
+  model_.optimizer_step();
+  return true;
+}
+
+void OuterSteps::write_change(std::span<float> change) {
+  handed_over_.assign(model_.parameters.begin(), model_.parameters.end());
+  outer_.change(model_.parameters, change);
+}
+
+void OuterSteps::take_parameters(const EndedStep& step) {
+  const StepOutcome& outcome = step.outcome;
+  const auto anchor = outer_.anchor();
+  // When the run is over all peers are to hold the same, so work that came too late is left out.
+  const bool is_over = last_step_ > 0 && outcome.report.step > last_step_;
+  const bool keeps_work = step.keeps_work && !is_over;
+  for_each_element(outcome, 0, anchor.size(), [&](std::size_t i, ChunkOutcome chunk) {
+    if (chunk == ChunkOutcome::kept) return;
+    const float work = keeps_work ? model_.parameters[i] - anchor[i] : 0;
+    anchor[i] = outcome.values[i];
+    model_.parameters[i] = anchor[i] + work;
+  });
+}
+
+void OuterSteps::take_change(const EndedStep& step) {
+  model_.fetch(model_.parameters);
+  outer_.take(step.outcome, step.is_lone && step.had_samples, handed_over_, model_.parameters);
+  model_.store(model_.parameters);
+}
+
+void OuterSteps::discard_work() {
+  std::ranges::copy(outer_.anchor(), model_.parameters.begin());
+  std::ranges::fill(model_.optimizer_state, 0.0F);
+}
+
+void OuterSteps::restart(std::uint64_t) {
+  std::ranges::copy(outer_.anchor(), model_.parameters.begin());
+}
+
+}  // namespace moshpit

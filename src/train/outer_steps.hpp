@@ -1,0 +1,38 @@
+// OuterSteps: the mode outer (DiLoCo). The optimizer steps after each batch. What a period of these
+// steps changed is averaged, and an outer optimizer steps with the mean. Pure.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "moshpit/trained_model.hpp"
+#include "train/mode.hpp"
+#include "train/outer_optimizer.hpp"
+
+namespace moshpit {
+
+class OuterSteps {
+ public:
+  OuterSteps(const RunPlan& plan, TrainedModel model);
+
+  bool add_batch(double samples);
+  bool is_due(const Period& period) const { return period.local_steps_are_made; }
+  std::span<float> parameters() { return outer_.anchor(); }
+  std::span<float> optimizer_state() { return outer_.velocity(); }
+  void write_change(std::span<float> change);
+  void end_step() {}
+  void take_parameters(const EndedStep& step);
+  void take_change(const EndedStep& step);
+  void put_back(std::span<const float>, double) {}  // it is still in the parameters
+  void discard_work();
+  void restart(std::uint64_t step);
+
+ private:
+  TrainedModel model_;
+  std::uint64_t last_step_;
+  OuterOptimizer outer_;
+  std::vector<float> handed_over_;  // the parameters whose change the latest step was given
+};
+
+}  // namespace moshpit
