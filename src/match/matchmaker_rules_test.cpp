@@ -411,7 +411,7 @@ TEST(MatchmakerRules, GroupThatIsTooLargeOrFromElsewhereIsNotJoined) {
   const auto joins = [](std::size_t leader, const Search& search, std::size_t size) {
     Matchmaker maker = seeker(5, {0});
     Members members;
-    for (std::size_t i = peers.size() - size; i < peers.size(); ++i) members[peers[i]] = 0;
+    for (std::size_t i = peers.size() - size; i < peers.size(); ++i) members[peers[i]] = {};
     return maker.joins(peers[leader].id, assemble(search, RunId{}, peers[leader].id, members, 1));
   };
   EXPECT_TRUE(joins(0, wanted, 4));
@@ -435,8 +435,8 @@ TEST(MatchmakerRules, TheGroupOfALeaderThatWasGivenUpIsJoinedAndTheNewLeaderTold
   const MatchAction second = only(maker, Kind::join);
   ASSERT_EQ(second.peer, peers[1]);
   maker.answered(start, peers[1].id, second.number, accepted());
-  Members group{{peers[0], 0}};
-  for (std::size_t i = peers.size() - 3; i < peers.size(); ++i) group[peers[i]] = 0;
+  Members group{{peers[0], {}}};
+  for (std::size_t i = peers.size() - 3; i < peers.size(); ++i) group[peers[i]] = {};
   EXPECT_TRUE(maker.joins(peers[0].id, assemble(wanted, RunId{}, peers[0].id, group, 1)));
   EXPECT_TRUE(maker.over());
   const MatchAction withdrawal = only(maker, Kind::withdraw);

@@ -446,7 +446,7 @@ TEST(Matchmaking, GroupThatIsNotAwaitedIsDeclined) {
   TaskGroup tasks(crowd.host(0).loop());
   tasks.spawn(connect(leader, other));
   crowd.world.run_until(Time{} + 1s);
-  const Members members{{leader.self(), 0}, {other, 0}};
+  const Members members{{leader.self(), {}}, {other, {}}};
   Assembled assembled = assemble(crowd.search, run, leader.id(), members, 1);
   const auto send = [&] {
     leader.tell(other.id, Protocol::match, encode(MatchNote(assembled)), Priority::control);
