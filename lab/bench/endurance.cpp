@@ -15,8 +15,9 @@ constexpr double scheduling = 0.5;
 // ones are let go of when there are many.
 constexpr double longest_told_later = 120;
 constexpr std::size_t most_digests = 20'000;
-// Whoever has only just begun still fills its caches: nothing is said of growth in a shorter time.
-constexpr double shortest_life = 60;
+// A new process grows while its buffers and its allocator warm up. In a shorter life than this, the
+// second quarter would still be part of the warm-up, so the process is not checked for leaks.
+constexpr double shortest_life = 50;
 // What a process may grow by between the second and the last quarter of its life: caches fill, an
 // allocator keeps some memory, and links come and go.
 constexpr double memory_slack = 16e6;
@@ -25,7 +26,7 @@ constexpr double descriptor_slack = 16;
 Footprint largest(const std::vector<Footprint>& all, double from, double to) {
   Footprint largest;
   for (const Footprint& one : all) {
-    if (one.at < from || one.at >= to) continue;
+    if (one.at < from || one.at > to) continue;
     largest.memory = std::max(largest.memory, one.memory);
     largest.descriptors = std::max(largest.descriptors, one.descriptors);
   }
@@ -63,13 +64,13 @@ void Endurance::judge_time(std::size_t member, const EnduredRound& round) {
   const double late = round.reducing - round.deadline;
   longest_lateness_ = std::max(longest_lateness_, late);
   if (late <= scheduling) return;
-  found(fmt::format("R4: member {} ended round {} {:.3f} s after its deadline of {:.3f} s", member,
+  found(fmt::format("R4: peer {} finished round {} {:.3f} s after its deadline of {:.3f} s", member,
                     round.id.substr(0, 8), late, round.deadline));
 }
 
 void Endurance::judge_bytes(const EnduredRound& round) {
   if (round.error > rounding_of_mean) {
-    found(fmt::format("R1: round {} is {:.1e} off the mean of its contributors",
+    found(fmt::format("R1: the result of round {} differs from its contributors' mean by {:.1e}",
                       round.id.substr(0, 8), round.error));
   }
   if (digests_.size() > most_digests) {
@@ -80,7 +81,7 @@ void Endurance::judge_bytes(const EnduredRound& round) {
   const Held held{round.digest, round.ended};
   const auto [first, is_first] = digests_.try_emplace({round.id, round.view}, held);
   if (is_first || first->second.digest == round.digest) return;
-  found(fmt::format("R2: two members of one view of round {} hold different bytes",
+  found(fmt::format("R2: two peers that finished round {} together have different results",
                     round.id.substr(0, 8)));
 }
 
@@ -88,28 +89,29 @@ void Endurance::measured(std::size_t member, const Footprint& footprint) {
   footprints_[member].push_back(footprint);
 }
 
-std::pair<Footprint, Footprint> Endurance::growth(std::size_t member, double begin,
-                                                  double end) const {
+std::pair<Footprint, Footprint> Endurance::growth(std::size_t member) const {
   const auto found = footprints_.find(member);
   if (found == footprints_.end()) return {};
+  const double begin = found->second.front().at;
+  const double end = found->second.back().at;
   const double quarter = (end - begin) / 4;
   return {largest(found->second, begin + quarter, begin + 2 * quarter),
           largest(found->second, end - quarter, end)};
 }
 
-std::vector<std::string> Endurance::findings(double begin, double end) const {
+std::vector<std::string> Endurance::findings() const {
   std::vector<std::string> all = findings_;
-  if (end - begin < shortest_life) return all;
   for (const auto& [member, footprints] : footprints_) {
-    const auto [before, after] = growth(member, begin, end);
+    if (footprints.back().at - footprints.front().at < shortest_life) continue;
+    const auto [before, after] = growth(member);
     if (before.memory == 0 || after.memory == 0) continue;
     if (after.memory > 1.25 * before.memory + memory_slack) {
-      all.push_back(fmt::format("member {} grew from {:.0f} to {:.0f} MB", member,
+      all.push_back(fmt::format("memory leak: peer {} grew from {:.0f} to {:.0f} MB", member,
                                 before.memory / 1e6, after.memory / 1e6));
     }
     if (after.descriptors > before.descriptors + descriptor_slack) {
-      all.push_back(fmt::format("member {} held {} and later {} descriptors", member,
-                                before.descriptors, after.descriptors));
+      all.push_back(fmt::format("file descriptor leak: peer {} went from {} to {} open descriptors",
+                                member, before.descriptors, after.descriptors));
     }
   }
   return all;

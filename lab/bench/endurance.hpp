@@ -43,10 +43,10 @@ class Endurance {
   std::size_t failed() const { return rounds_ - averaged_ - alone_; }
   double longest_lateness() const { return longest_lateness_; }
 
-  // Sentences; those about what members hold look at members that lived from `begin` to `end`.
-  std::vector<std::string> findings(double begin, double end) const;
-  // Of such a member, in the second and in the last quarter of the time.
-  std::pair<Footprint, Footprint> growth(std::size_t member, double begin, double end) const;
+  // Sentences; a member is checked for leaks over its own life, if that was long enough.
+  std::vector<std::string> findings() const;
+  // The member's peaks in the second and in the last quarter of its life.
+  std::pair<Footprint, Footprint> growth(std::size_t member) const;
 
  private:
   bool was_frozen(std::size_t member, double from, double to) const;

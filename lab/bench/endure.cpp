@@ -52,8 +52,8 @@ class BenchEndure {
   // Returns the program's exit code.
   int run() {
     output_.say(fmt::format(
-        "{} peers average {} bytes each, step after step, for {:.0f} s; every {:g} s one is killed "
-        "and replaced, or frozen for up to {:.0f} s",
+        "{} peers repeatedly average {} bytes each for {:.0f} s; every {:g} s one is killed and "
+        "replaced, or frozen for up to {:.0f} s",
         options_.peers, options_.bytes, options_.seconds, options_.every, longest_freeze));
     for (std::size_t i = 0; i < options_.peers; ++i) {
       const auto joined = take_in();
@@ -87,8 +87,7 @@ class BenchEndure {
   }
 
   static Error nobody_left() {
-    return Error(ErrorCode::unreachable,
-                 "All members of the bench ended by themselves: see their messages above.");
+    return Error(ErrorCode::unreachable, "All peers exited unexpectedly. See their errors above.");
   }
 
   // Of a member that is there to answer.
@@ -132,13 +131,13 @@ class BenchEndure {
 
   void judge(EnduringMember& member) {
     if (member.process.finished()) {
-      endurance_.found(fmt::format("member {} ended by itself with {}: see its message above",
+      endurance_.found(fmt::format("peer {} exited unexpectedly with code {}: see its error above",
                                    member.number, member.process.exit_code()));
       return;
     }
     if (member.frozen_until && now() >= *member.frozen_until) thaw(member);
     if (member.frozen_until || now() - member.heard < longest_step) return;
-    endurance_.found(fmt::format("member {} has said nothing for {:.0f} s", member.number,
+    endurance_.found(fmt::format("peer {} has not finished a step for {:.0f} s", member.number,
                                  now() - member.heard));
     member.heard = now();
   }
@@ -174,31 +173,31 @@ class BenchEndure {
   }
 
   std::string so_far() const {
-    return fmt::format("{} kills, {} freezes; {} rounds, {} averaged, {} alone, {} failed", kills_,
-                       freezes_, endurance_.rounds(), endurance_.averaged(), endurance_.alone(),
-                       endurance_.failed());
+    return fmt::format(
+        "{} kills, {} freezes; {} rounds: {} averaged, {} without a group, {} failed", kills_,
+        freezes_, endurance_.rounds(), endurance_.averaged(), endurance_.alone(),
+        endurance_.failed());
   }
 
   int report(double end) const {
-    const std::vector<std::string> findings = endurance_.findings(begin_, end);
+    const std::vector<std::string> findings = endurance_.findings();
     nlohmann::json held = nlohmann::json::array();
     for (std::size_t member = 0; member < elders; ++member) {
-      const auto [before, after] = endurance_.growth(member, begin_, end);
+      const auto [before, after] = endurance_.growth(member);
       held.push_back({{"member", member},
                       {"memory_before", before.memory},
                       {"memory_after", after.memory},
                       {"descriptors_before", before.descriptors},
                       {"descriptors_after", after.descriptors}});
       output_.say(fmt::format(
-          "member {} held {:.0f} MB and {} descriptors in the second quarter "
-          "of the time, {:.0f} MB and {} in the last",
+          "peer {}: peak of {:.0f} MB and {} file descriptors in the second quarter of the run, "
+          "{:.0f} MB and {} in the last quarter",
           member, before.memory / 1e6, before.descriptors, after.memory / 1e6, after.descriptors));
     }
-    for (const std::string& finding : findings) output_.say("FOUND: " + finding);
-    output_.say(
-        fmt::format("{}; no round of a member that was not frozen ended later than {:.3f} s "
-                    "after its deadline; {} findings",
-                    so_far(), std::max(0.0, endurance_.longest_lateness()), findings.size()));
+    for (const std::string& finding : findings) output_.say("FAILED: " + finding);
+    output_.say(fmt::format(
+        "{}; longest deadline overrun {:.3f} s (frozen peers excluded); {} failed checks", so_far(),
+        std::max(0.0, endurance_.longest_lateness()), findings.size()));
     output_.event({{"event", "summary"},
                    {"seconds", end - begin_},
                    {"kills", kills_},
@@ -237,25 +236,29 @@ int bench_endure(const BenchEndureOptions& options) {
 void declare_bench_endure(CLI::App& bench, int& exit_code) {
   auto options = std::make_shared<BenchEndureOptions>();
   CLI::App* command = bench.add_subcommand(
-      "endure", "Step after step while members are killed and frozen, for as long as you like");
-  command->add_option("--peers", options->peers, "Processes")
+      "endure", "Stress test: average continuously while peers are killed and frozen");
+  command->add_option("--peers", options->peers, "Number of peer processes")
       ->capture_default_str()
       ->check(CLI::Range(4, 64));
-  command->add_option("--bytes", options->bytes, "Of each peer's vector; 1M is 1 MiB")
+  command
+      ->add_option("--bytes", options->bytes,
+                   "Size of each peer's vector in bytes (default: 1M = 1 MiB)")
       ->transform(CLI::AsSizeValue(false))
       ->check(CLI::Range(std::uint64_t{4}, std::uint64_t{1} << 32));
-  command->add_option("--seconds", options->seconds, "In all")
+  command->add_option("--seconds", options->seconds, "Duration of the test in seconds")
       ->capture_default_str()
       ->check(number_from(1.0, 1e7));
-  command->add_option("--every", options->every, "Seconds between strikes")
+  command->add_option("--every", options->every, "Seconds between two faults")
       ->capture_default_str()
       ->check(number_from(0.01, 1e6));
-  command->add_option("--seed", options->seed, "Of victims and their fates")->capture_default_str();
-  command->add_flag("--json", options->json, "One JSON object at the end");
+  command->add_option("--seed", options->seed, "Random seed that chooses the faults")
+      ->capture_default_str();
+  command->add_flag("--json", options->json, "Print one JSON object at the end");
   command->footer(
-      "Who is killed is replaced at once; two members live to the end. Judged are promises R1, R2\n"
-      "and R4, members that end or stop by themselves, and whether memory and descriptors grow.\n"
-      "Exit code 1 if something was found.\n"
+      "Killed peers are replaced at once, and two peers are never killed. The test checks that\n"
+      "results are exact (R1), identical within a group (R2) and on time (R4), that no peer\n"
+      "crashes or hangs, and that memory and file descriptors do not leak. The leak check covers\n"
+      "peers that live for at least 50 s. Exits with code 1 if a check fails.\n"
       "Examples:\n"
       "  moshpit bench endure --seconds 7200\n"
       "  moshpit bench endure --peers 16 --every 0.2 --seconds 60 --json");

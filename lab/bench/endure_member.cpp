@@ -116,7 +116,8 @@ std::vector<std::string> arguments_of(const BenchEndureMember& member) {
 
 void declare_bench_endure_member(CLI::App& bench, int& exit_code) {
   auto member = std::make_shared<BenchEndureMember>();
-  CLI::App* command = bench.add_subcommand("endure-member", "What 'bench endure' starts");
+  CLI::App* command =
+      bench.add_subcommand("endure-member", "Internal: a process of 'bench endure'");
   command->group("");  // not for a person
   command->add_option("--bytes", member->bytes);
   command->add_option("--invite", member->invite);
