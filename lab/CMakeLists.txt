@@ -1,14 +1,19 @@
 # The program `moshpit-lab`: benchmarks, simulations and experiments.
 add_subdirectory(experiment)
-moshpit_sources(sources tests commands bench simulate experiment/runners)
+moshpit_sources(bench_sources bench_tests bench)
+add_library(moshpit_bench STATIC ${bench_sources})
+target_link_libraries(moshpit_bench PUBLIC moshpit_commands)
+moshpit_unity(moshpit_bench)
+moshpit_sources(sources tests commands simulate experiment/runners)
 add_library(moshpit_lab_commands STATIC ${sources})
-target_link_libraries(moshpit_lab_commands PUBLIC moshpit_commands moshpit_experiment moshpit_swarm)
+target_link_libraries(moshpit_lab_commands PUBLIC moshpit_bench moshpit_experiment moshpit_swarm)
+target_compile_options(moshpit_lab_commands PRIVATE $<$<CONFIG:Release>:-O1>)  # the hot loops are in the libraries
 moshpit_unity(moshpit_lab_commands)
 moshpit_vectorise(bench/known_sequence.cpp)
 moshpit_executable(moshpit_lab moshpit-lab main.cpp moshpit_lab_commands)
 add_dependencies(moshpit_lab moshpit_program)  # `experiment preemption` starts real peers
 if(MOSHPIT_TESTS)
-  moshpit_test(lab_test SOURCES ${tests} LINKS moshpit_lab_commands moshpit_without_torch)
+  moshpit_test(lab_test SOURCES ${bench_tests} ${tests} LINKS moshpit_lab_commands moshpit_without_torch)
 endif()
 
 # Whom `moshpit bench all-reduce` compares with: programs of their own, so that moshpit never links them. Each is built if its library
