@@ -16,7 +16,9 @@
 //
 // Averaging goes on beside up to `overlap` further batches, and no work is lost: what a failed step
 // did not take in is handed over again. The last of every `state_every` steps of the latter two
-// averages the state itself, so that peers which missed a step come back to the others.
+// averages the state itself, and so does a group whose members' replicas differ. Where states
+// differ, the one with more work behind it wins. An update with a huge norm is left out
+// (RunPlan::outlier_factor).
 //
 // Differences from the paper: an averaging step runs beside local steps, and its change is added to
 // whatever they made of the parameters meanwhile; a peer that hears that others have begun a step
@@ -99,12 +101,14 @@ class Trainer {
   // The run's last steps, without work beside them, until the peers agree; answers with the last
   // one's report. Blocks until it is settled: at most 60 s for those who are not there yet, and the
   // rounds. Whoever comes when the others are through downloads what they ended with, and has a
-  // report without rounds. Before finished(): invalid_argument, and nothing is done; cancelled if
-  // the peer has left. To leave a run that goes on, destroy the trainer and then the peer.
+  // report without rounds; ErrorCode::unreachable if nobody can give it. Before finished():
+  // invalid_argument, and nothing is done; cancelled if the peer has left. To leave a run that goes
+  // on, destroy the trainer and then the peer.
   Result<StepReport> finish();
 
-  // How much of the run is over, from 0 to 1, for schedules of the learning rate: it hangs on the
-  // run's clock and not on the calls of this peer. 0 for a run without end.
+  // How much of the run is over, for learning-rate schedules. It rises from 0 to 1 with each local
+  // step and never falls; in a collective run it rises with each common step, alike at all peers.
+  // It follows the global step, so a late peer begins where the run is. 0 for a run without end.
   double passed() const;
 
   // The same clock as a number: averaging steps that this peer has begun or been told of on coming.
@@ -112,10 +116,8 @@ class Trainer {
 
   std::uint64_t local_steps() const;        // batches of this peer
   std::uint64_t local_steps_given() const;  // of them in what the latest averaging step was given
-  // Batches with gradients that were not finite, and parameters of this peer that were not: both
-  // are dropped. Unless gradients are what is averaged, the next averaging step then takes this
-  // peer back to the latest mean, because such a batch mostly shows that training has run away. So
-  // do not hand over a batch that is known to be spoilt, as loss scaling makes them.
+  // Batches that were skipped because their gradients were not finite, which costs nothing else,
+  // and periods of local work that were dropped because their update was huge or not finite.
   std::uint64_t dropped() const;
 
   // What the user should know and has not been told yet: a peer whose updates are left out, dropped

@@ -66,7 +66,7 @@ void Trainee::take_up_from(const Result<RunState>& state) {
     return training_->load_state(training_->state(), steps, Training::Standing::newcomer);
   }
   training_->take_up(*state);
-  participant_.offer_state(state->step, HashedState(state->values));
+  participant_.offer_state(state->step, HashedState(state->values), state->work);
 }
 
 Task<> Trainee::train() {
@@ -139,9 +139,11 @@ void Trainee::settle() {
   const StepReport report = outcome_->report;
   training_->settle(*std::exchange(outcome_, std::nullopt));
   auto settled = training_->take_settled();
-  if (settled || training_->standing() == Training::Standing::level) {
+  const bool is_stale_end = training_->is_final({report.step, {}}) && !training_->has_final_state();
+  if (!is_stale_end && (settled || training_->standing() == Training::Standing::level)) {
     participant_.offer_state(training_->steps_begun(),
-                             HashedState(settled ? *std::move(settled) : training_->state()));
+                             HashedState(settled ? *std::move(settled) : training_->state()),
+                             training_->work());
   }
   participant_.note_work(training_->fresh_samples(), speed_.samples_per_second());
   study_.settled(report, took_);
@@ -149,10 +151,12 @@ void Trainee::settle() {
 
 Task<> Trainee::finish() {
   if (training_->is_under_way()) co_await settle_one();
-  if (training_->missed_the_closing(run())) co_await take_up_the_end();
-  const Time deadline = loop_.now() + joining_takes;
-  co_await participant_.meet(options_.plan.steps, deadline);
-  while (begin_closing()) co_await settle_one();
+  if (training_->can_join_the_closing(run())) {
+    const Time deadline = loop_.now() + joining_takes;
+    co_await participant_.meet(options_.plan.steps, deadline);
+    while (begin_closing()) co_await settle_one();
+  }
+  if (!training_->has_final_state()) co_await take_up_the_end();
 }
 
 Task<> Trainee::take_up_the_end() {

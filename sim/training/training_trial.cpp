@@ -116,7 +116,6 @@ void Device::handed_over(const StepRequest&) {
 }
 
 void Device::settled(const StepReport& report, Duration) {
-  if (report.rounds.empty()) return;
   TrainingChecker::Settled settled{trial_.now(), latest_, model_.parameters(), std::nullopt};
   const RunPlan& run = trial_.plan.run;
   if (run.mode != TrainingMode::moshpit_sgd || run.overlap == 0) {
@@ -124,6 +123,7 @@ void Device::settled(const StepReport& report, Duration) {
     std::copy_n(trainee->state().begin(), settled.shared->size(), settled.shared->begin());
   }
   latest_ = model_.parameters();
+  if (report.rounds.empty()) return;
   trial_.checker.step_settled(index_, report, settled);
   if (!trial_.log) return;
   std::string groups;

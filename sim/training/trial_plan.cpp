@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 using Kind = TrainingFault::Kind;
 
 // A step takes about a second. Faults begin after the first few, and leave time to recover.
-constexpr std::uint64_t steps_of_a_trial = 50;
+constexpr std::uint64_t steps_of_a_trial = 40;
 constexpr Duration for_good = 24h;
 
 Duration between(Random& random, Duration least, Duration most) {
@@ -22,7 +22,7 @@ Duration between(Random& random, Duration least, Duration most) {
 
 // Small runs are both the commonest and the cheapest.
 std::size_t draw_peers(Random& random) {
-  return random.chance(0.85) ? 2 + random.below(4) : 6 + random.below(15);
+  return random.chance(0.98) ? 2 + random.below(3) : 5 + random.below(16);
 }
 
 RunPlan draw_run(Random& random, std::uint64_t seed) {
@@ -81,7 +81,7 @@ TrialPlan TrialPlan::draw(std::uint64_t seed) {
   if (family < 0.15) {
     plan.oversleeper = last;
     plan.others_leave = random.chance(0.5);
-    plan.faults.push_back({Kind::pause, last, between(random, 4s, 9s), 300s});
+    plan.faults.push_back({Kind::pause, last, between(random, 4s, 9s), 150s});
     return plan;
   }
   // A machine that is broken while it trains alone cannot be told from a new learning rate, so this

@@ -196,13 +196,28 @@ Task<StepOutcome> Participant::average_once(StepRequest request) {
     co_return elsewhere;
   }
   progress_->hand_over();
-  auto outcome = co_await averager_->step(std::move(request));
+  Task<StepOutcome> step = request.submission ? average_reviewed(std::move(request))
+                                              : averager_->step(std::move(request));
+  auto outcome = co_await step;
   progress_->step_ended(outcome.report);
   for (const RoundReport& round : outcome.report.rounds) {
     for (const PeerId& member : round.members) donor_.is_level(member);
   }
   // Where nobody works beside an averaging step, work begins again now.
   if (plan_->overlap == 0) progress_->hand_over();
+  co_return outcome;
+}
+
+Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
+  Admission admission(request, plan_->outlier_factor);
+  auto outcome = co_await averager_->step(std::move(request), &admission);
+  if (admission.group_for_state()) {
+    const Group group = *admission.group_for_state();
+    WeightedVector state = admission.state_to_give(plan_->elements);
+    const auto report = co_await averager_->average_state_in(group, state);
+    admission.state_averaged(report, std::move(state.values));
+  }
+  outcome.review = std::make_shared<const Review>(admission.review());
   co_return outcome;
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "average/admission.hpp"
 #include "average/averager.hpp"
 #include "directory/kademlia.hpp"
 #include "loop/task.hpp"
@@ -82,6 +83,7 @@ class Participant {
  private:
   Task<> take_place(Time deadline);
   Task<StepOutcome> average_once(StepRequest request);
+  Task<StepOutcome> average_reviewed(StepRequest request);
   Task<> await_next_step(std::uint64_t step);
   bool is_last(std::uint64_t step) const;
   Task<> keep_up();

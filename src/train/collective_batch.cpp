@@ -1,6 +1,7 @@
 #include "train/collective_batch.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "train/step_effect.hpp"
@@ -15,10 +16,17 @@ bool CollectiveBatch::add_batch(double samples) {
   return gradients_.add(model_.gradients, samples);
 }
 
+// The noise in a mean gradient falls with the root of its samples.
+Magnitude CollectiveBatch::update(const LocalWork& work) const {
+  if (work.samples == 0) return {};
+  return {gradients_.norm(), 1 / std::sqrt(work.samples)};
+}
+
 // Gradients that are computed beside a step count in the next one, when the parameters have moved
 // on. With momentum they move about as they did the last time, so the gradients are taken there
 // ("weight prediction", as in SpecTrain, Chen et al. 2018, arXiv 1809.02839).
-void CollectiveBatch::look_ahead() {
+void CollectiveBatch::write_change(std::span<float> change) {
+  gradients_.take(change);
   if (latest_move_.empty()) return;
   here_.assign(model_.parameters.begin(), model_.parameters.end());
   for (std::size_t i = 0; i < here_.size(); ++i) model_.parameters[i] += latest_move_[i];

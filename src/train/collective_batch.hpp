@@ -17,18 +17,17 @@ class CollectiveBatch {
   CollectiveBatch(const RunPlan& plan, TrainedModel model);
 
   bool add_batch(double samples);
-  bool is_due(const Period& period) const { return period.batch_is_reached; }
+  Magnitude update(const LocalWork& work) const;
+  bool keeps_finite_state() const { return true; }  // it shares all of it
   std::span<float> parameters() { return here_.empty() ? model_.parameters : here_; }
   std::span<float> optimizer_state() { return model_.optimizer_state; }
-  void write_change(std::span<float> change) { gradients_.take(change); }
+  void write_change(std::span<float> change);
   void end_step();
   void take_parameters(const EndedStep& step);
   void take_change(const EndedStep& step);
   void put_back(std::span<const float> given, double samples) { gradients_.add(given, samples); }
   void discard_work() { gradients_ = WeightedMean(model_.parameters.size()); }
   void restart(std::uint64_t) { latest_move_.clear(); }
-
-  void look_ahead();
 
  private:
   TrainedModel model_;

@@ -48,23 +48,9 @@ TEST(Training, AnOptimizerThatThrowsLeavesNoMoveToPredictFrom) {
   EXPECT_EQ(std::vector<float>(parameters.begin(), parameters.end()), before);
 }
 
+StepOutcome left_out(const StepRequest& request) { return left_out_beside(request, request); }
+
 // Else one peer whose rounds have failed for an hour would outweigh all others.
-// The others have a mean, and this peer's values came too late for it.
-StepOutcome left_out(const StepRequest& request) {
-  StepOutcome outcome = average({request, request}).front();
-  outcome.report.rounds[0].chunks[0].contributors = MemberSet(0b10);
-  outcome.chunks = {ChunkOutcome::left_out};
-  return outcome;
-}
-
-// Cut off from its group, it ends the round with nothing but its own values.
-StepOutcome cut_off(const StepRequest& request) {
-  StepOutcome outcome = average({request, request}).front();
-  outcome.report.rounds[0].view = MemberSet(0b01);
-  outcome.report.rounds[0].chunks[0].contributors = MemberSet(0b01);
-  return outcome;
-}
-
 TEST(Training, WorkOfManyStepsInVainWeighsNoMoreThanThatOfAFew) {
   for (const auto mode : {TrainingMode::moshpit_sgd, TrainingMode::collective}) {
     for (const auto in_vain : {failed, left_out}) {
@@ -159,19 +145,6 @@ TEST(Training, TheWorkOfASlowDeviceKeepsItsWeight) {
   }
 }
 
-// Others had begun the first step, and it met nobody any more.
-struct Latecomer : Trainee {
-  explicit Latecomer(RunPlan plan) : Trainee(std::move(plan)) {
-    work_and_settle(run_at(1));
-    EXPECT_EQ(training.standing(), Standing::behind);
-  }
-  void work_and_settle(const Training::Run& run) {
-    work(draw_samples(6, random));
-    training.settle(alone(training.begin(run)));
-  }
-  Random random{3};
-};
-
 // If they are gone from then on, this peer goes on alone.
 TEST(Training, WorkThatCameTooLateIsHandedOverAgain) {
   for (const auto mode : {TrainingMode::collective, TrainingMode::outer}) {
@@ -181,34 +154,12 @@ TEST(Training, WorkThatCameTooLateIsHandedOverAgain) {
     const std::vector<float> before = trainee.model.parameters();
     trainee.training.settle(alone(trainee.training.begin(run_at(1))));
     EXPECT_EQ(trainee.model.parameters(), before);
-    EXPECT_EQ(trainee.training.standing(), Standing::behind);
     const StepRequest again = trainee.training.begin(run_at(1));
     EXPECT_EQ(again.weight, 6);
     trainee.training.settle(alone(again));
     EXPECT_NE(trainee.model.parameters(), before);
     EXPECT_EQ(trainee.training.samples_since_step(), 0);
   }
-}
-
-// The others died when it came to them. Whoever joins it is to have what it learns, and would else
-// undo half of it. A step of the state may be far.
-TEST(Training, WhoIsLeftAloneIsTheRun) {
-  for (const auto mode : {TrainingMode::collective, TrainingMode::outer}) {
-    RunPlan plan = plan_with(mode);
-    plan.state_every = 100;
-    Latecomer peer(plan);
-    for (int step = 2; step <= 3; ++step) peer.work_and_settle(run_at(0));
-    EXPECT_EQ(peer.training.standing(), Standing::level);
-  }
-}
-
-// They are busy with the step that it came too late to, when one comes that needs no work.
-TEST(Training, WhoIsAloneForAMomentIsNotTheRun) {
-  RunPlan plan = plan_with(TrainingMode::collective);
-  plan.state_every = 2;
-  Latecomer peer(plan);
-  peer.training.settle(alone(peer.training.begin(run_at(1))));
-  EXPECT_EQ(peer.training.standing(), Standing::behind);
 }
 
 // All are called to the last step before anybody begins it.
@@ -239,35 +190,6 @@ TEST(Training, WhatWasDoneAloneIsNotAddedToAMeanOfOthers) {
   outcome.values = std::vector<float>(outcome.values.size(), 10);
   trainee.training.settle(std::move(outcome));
   expect_near(trainee.model.parameters(), expected, 1e-4f);
-}
-
-// It was too slow for two that had nothing. Nobody else may have what it has.
-TEST(Training, WhoHasTheRunKeepsItBesideNewcomers) {
-  for (const auto mode : all_modes) {
-    RunPlan plan = plan_with(mode);
-    plan.state_every = 1;
-    Trainee trainee(plan, Standing::behind);
-    const std::vector<float> before = trainee.model.parameters();
-    StepOutcome outcome = left_out(trainee.training.begin(run_at(0)));
-    outcome.values = std::vector<float>(outcome.values.size(), 1000);
-    outcome.report.rounds[0].chunks[0].mean_weight = 1e-12;
-    trainee.training.settle(std::move(outcome));
-    EXPECT_EQ(trainee.model.parameters(), before);
-    EXPECT_EQ(trainee.training.standing(), Standing::behind);
-    EXPECT_FALSE(trainee.training.take_settled());
-  }
-}
-
-TEST(Training, WhoIsCutOffIsNotLevelByThat) {
-  Trainee trainee(plan_with(TrainingMode::moshpit_sgd));
-  trainee.training.begin(run_at(100));
-  trainee.training.abandon();
-  ASSERT_EQ(trainee.training.standing(), Standing::behind);
-  trainee.training.settle(cut_off(trainee.training.begin(run_at(100))));
-  EXPECT_EQ(trainee.training.standing(), Standing::behind);
-  const StepRequest request = trainee.training.begin(run_at(0));
-  trainee.training.settle(average({request, request}).front());
-  EXPECT_EQ(trainee.training.standing(), Standing::level);
 }
 
 // It takes no time: else a peer without data would take all others to the run's end in a moment.

@@ -19,7 +19,8 @@ class LocalSgd {
   LocalSgd(const RunPlan& plan, TrainedModel model, std::uint64_t step);
 
   bool add_batch(double samples);
-  bool is_due(const Period& period) const { return period.local_steps_are_made; }
+  Magnitude update(const LocalWork& work) const;
+  bool keeps_finite_state() const { return true; }  // it shares all of it
   std::span<float> parameters() { return model_.parameters; }
   std::span<float> optimizer_state() { return model_.optimizer_state; }
   void write_change(std::span<float>) { MOSHPIT_ASSERT(false); }
@@ -30,16 +31,13 @@ class LocalSgd {
   void discard_work();
   void restart(std::uint64_t step);
 
-  std::span<const float> sound_parameters() const { return own_.empty() ? carried_ : own_; }
-  void carry_what_was_done_alone();
+  std::span<const float> latest_mean() const { return carried_; }
 
  private:
   TrainedModel model_;
   std::uint64_t last_step_;
   std::vector<float> carried_;  // the mean from which the work since began
   std::optional<SlowMomentum> slow_momentum_;
-  std::vector<float> own_;  // what the latest step was given, if it changed nothing
-  bool went_back_ = false;  // after it diverged, and has learnt nothing since
 };
 
 }  // namespace moshpit

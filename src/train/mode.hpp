@@ -7,15 +7,11 @@
 #include <cstdint>
 #include <span>
 
+#include "base/provenance.hpp"
 #include "moshpit/peer.hpp"
+#include "train/step_under_way.hpp"
 
 namespace moshpit {
-
-// What has happened since the latest averaging step began.
-struct Period {
-  bool local_steps_are_made = false;  // as many as the plan asks, or for as long
-  bool batch_is_reached = false;      // by the samples of all peers together
-};
 
 // An averaging step that has ended.
 struct EndedStep {
@@ -27,12 +23,14 @@ struct EndedStep {
 };
 
 template <class T>
-concept Mode = requires(T mode, Period period, EndedStep step, std::span<float> out,
+concept Mode = requires(T mode, LocalWork work, EndedStep step, std::span<float> out,
                         std::span<const float> given) {
   // The model holds a batch's gradients. False if they are not finite, and nothing was done.
   { mode.add_batch(1.0) } -> std::same_as<bool>;
-  // Whether the work so far is enough for an averaging step.
-  { mode.is_due(period) } -> std::same_as<bool>;
+  // The size of the work that is in no average yet.
+  { mode.update(work) } -> std::same_as<Magnitude>;
+  // Whether what this peer keeps to itself is finite.
+  { mode.keeps_finite_state() } -> std::same_as<bool>;
   // The parameters and the optimizer state that all peers share.
   { mode.parameters() } -> std::same_as<std::span<float>>;
   { mode.optimizer_state() } -> std::same_as<std::span<float>>;

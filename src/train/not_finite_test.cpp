@@ -77,27 +77,22 @@ TEST(NotFinite, WhoseGradientsAreNotFiniteAnyMoreGoesBackToo) {
   }
 }
 
-// Where nothing answers any more, as in a network whose units are all off, gradients are sound
-// again; statistics are finite, and of no use.
-TEST(NotFinite, ASoundBatchAfterwardsHidesNothing) {
-  for (const auto mode : {TrainingMode::moshpit_sgd, TrainingMode::outer}) {
-    auto swarm = two_at_work(mode);
-    step_together(swarm);
-    const float usual = swarm[1]->model.statistics()[0];
-    Random random(5);
-    for (int i = 0; i < 4; ++i) swarm[0]->work(draw_samples(3, random));
-    swarm[1]->model.parameters().assign(TestModel::size, 1e20f);
-    swarm[1]->model.statistics()[0] = 1e20f;
-    swarm[1]->model.gradients()[0] = std::numeric_limits<float>::quiet_NaN();
-    swarm[1]->training.add_batch(3);
-    std::ranges::fill(swarm[1]->model.gradients(), 0.0f);
-    for (int i = 0; i < 3; ++i) swarm[1]->training.add_batch(3);
-    step_together(swarm);
-    EXPECT_EQ(swarm[1]->training.dropped(), 2u) << "the batch, and what came of it";
-    for (auto& trainee : swarm) {
-      EXPECT_LT(std::abs(trainee->model.parameters()[0]), 100.0f);
-      EXPECT_LT(std::abs(trainee->model.statistics()[0]), 10 * std::abs(usual) + 10);
+TEST(NotFinite, ABadBatchCostsOnlyThatBatch) {
+  for (const auto mode : all_modes) {
+    auto damaged = two_at_work(mode);
+    auto control = two_at_work(mode);
+    for (int i = 0; i < 50; ++i) {
+      damaged[1]->model.gradients()[0] = std::numeric_limits<float>::quiet_NaN();
+      damaged[1]->model.statistics()[0] = std::numeric_limits<float>::quiet_NaN();
+      damaged[1]->training.add_batch(3);
+      ASSERT_EQ(damaged[1]->model.statistics(), control[1]->model.statistics());
     }
+    step_together(damaged);
+    step_together(control);
+    EXPECT_EQ(damaged[1]->training.state(), control[1]->training.state());
+    EXPECT_EQ(damaged[1]->model.memory(), control[1]->model.memory());
+    EXPECT_EQ(damaged[1]->training.dropped(), 50u);
+    EXPECT_EQ(damaged[1]->training.take_warnings().size(), 6u) << "the 1st, 2nd, ... 32nd time";
   }
 }
 
@@ -128,24 +123,9 @@ TEST(NotFinite, WhatAPeerHasLearntAloneStaysButForTheLatestPeriod) {
     handed_over = trainee.model.parameters();
     trainee.training.settle(alone(request));
   }
-  trainee.model.gradients()[0] = std::numeric_limits<float>::quiet_NaN();
-  trainee.training.add_batch(3);
+  trainee.model.parameters()[0] = std::numeric_limits<float>::quiet_NaN();
   trainee.training.begin(run_at(0));
   EXPECT_EQ(trainee.model.parameters(), handed_over);
-}
-
-// Its parameters were finite when the step began, and so far away that no gradient there is.
-TEST(NotFinite, WhoRanAwayAloneDoesNotStayThere) {
-  Trainee trainee(plan_with(TrainingMode::moshpit_sgd));
-  const std::vector<float> first = trainee.model.parameters();
-  const auto step_alone = [&] {
-    trainee.training.settle(alone(trainee.training.begin(run_at(0))));
-    trainee.model.gradients()[0] = std::numeric_limits<float>::quiet_NaN();
-    trainee.training.add_batch(3);
-  };
-  trainee.model.parameters().assign(TestModel::size, 5e18f);
-  for (int step = 0; step < 3; ++step) step_alone();
-  EXPECT_EQ(trainee.model.parameters(), first);
 }
 
 TEST(NotFinite, TheStatisticsOfACollectiveRunGoBackToTheLatestThatWereSound) {
@@ -171,8 +151,7 @@ TEST(NotFinite, WhatAnOptimizerKeepsToItselfIsForgottenToo) {
                     start);
   training.add_batch(1);
   EXPECT_EQ(momentum[0], 1e18f);
-  model.gradients()[0] = std::numeric_limits<float>::infinity();
-  training.add_batch(1);
+  model.parameters()[0] = std::numeric_limits<float>::infinity();
   training.begin(run_at(0));
   EXPECT_EQ(momentum, std::vector<float>(TestModel::size));
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/chunks.hpp"
+#include "base/norms.hpp"
 #include "train/model_memory.hpp"
 
 namespace moshpit {
@@ -11,7 +12,8 @@ namespace moshpit {
 OuterSteps::OuterSteps(const RunPlan& plan, TrainedModel model)
     : model_(std::move(model)),
       last_step_(plan.steps),
-      outer_(model_.parameters, plan.outer_rate, plan.outer_momentum) {}
+      outer_(model_.parameters, plan.outer_rate, plan.outer_momentum),
+      handed_over_(model_.parameters.begin(), model_.parameters.end()) {}
 
 bool OuterSteps::add_batch(double) {
   if (!has_finite_gradients(model_)) return false;
@@ -19,8 +21,15 @@ bool OuterSteps::add_batch(double) {
   return true;
 }
 
+Magnitude OuterSteps::update(const LocalWork& work) {
+  return {distance_between(model_.parameters, outer_.anchor()),
+          std::max(1.0, static_cast<double>(work.batches))};
+}
+
+bool OuterSteps::keeps_finite_state() const { return all_finite(model_.optimizer_state); }
+
 void OuterSteps::write_change(std::span<float> change) {
-  handed_over_.assign(model_.parameters.begin(), model_.parameters.end());
+  std::ranges::copy(model_.parameters, handed_over_.begin());
   outer_.change(model_.parameters, change);
 }
 
@@ -33,6 +42,7 @@ void OuterSteps::take_parameters(const EndedStep& step) {
   for_each_element(outcome, 0, anchor.size(), [&](std::size_t i, ChunkOutcome chunk) {
     if (chunk == ChunkOutcome::kept) return;
     const float work = keeps_work ? model_.parameters[i] - anchor[i] : 0;
+    handed_over_[i] = outcome.values[i] + (handed_over_[i] - anchor[i]);
     anchor[i] = outcome.values[i];
     model_.parameters[i] = anchor[i] + work;
   });
@@ -46,6 +56,7 @@ void OuterSteps::take_change(const EndedStep& step) {
 
 void OuterSteps::discard_work() {
   std::ranges::copy(outer_.anchor(), model_.parameters.begin());
+  std::ranges::copy(outer_.anchor(), handed_over_.begin());
   std::ranges::fill(model_.optimizer_state, 0.0F);
 }
 

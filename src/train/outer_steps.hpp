@@ -17,7 +17,8 @@ class OuterSteps {
   OuterSteps(const RunPlan& plan, TrainedModel model);
 
   bool add_batch(double samples);
-  bool is_due(const Period& period) const { return period.local_steps_are_made; }
+  Magnitude update(const LocalWork& work);
+  bool keeps_finite_state() const;
   std::span<float> parameters() { return outer_.anchor(); }
   std::span<float> optimizer_state() { return outer_.velocity(); }
   void write_change(std::span<float> change);

@@ -1,7 +1,9 @@
 #include "moshpit/trainer.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
+#include <fmt/format.h>
 #include <utility>
 
 #include "base/assert.hpp"
@@ -34,6 +36,20 @@ constexpr double elements_hashed_a_second = 1e8;
 // Others grant everybody more than this: how long exactly need not be told after each batch.
 constexpr Duration short_absence = std::chrono::milliseconds(100);
 
+// The weight of the latest batch in the loss that a checkpoint notes.
+constexpr double loss_smoothing = 0.05;
+
+constexpr const char* work_note = "work";
+
+// 0 in checkpoints of release 0.1.0: all peers that go on from one count from there.
+double work_in(const Checkpoint& checkpoint) {
+  double work = 0;
+  for (const auto& [name, text] : checkpoint.notes) {
+    if (name == work_note) std::from_chars(text.data(), text.data() + text.size(), work);
+  }
+  return work > 0 && std::isfinite(work) ? work : 0;
+}
+
 }  // namespace
 
 // The machine, and the step under way.
@@ -60,12 +76,13 @@ class Trainer::Work {
   std::optional<StepReport> within_batch();
   Result<StepReport> finish();
   bool finished() const { return peer_.has_left() || training_.is_over(run()); }
-  double passed() const;
-  std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
+  double passed();
+  std::vector<std::string> take_warnings() { return training_.take_warnings(); }
   const Training& training() const { return training_; }
 
  private:
   Training::Run run() const;
+  Result<StepReport> close();
   void go_to_work();
   void tell_work();
   void begin_step(StepRequest request) { under_way_ = peer_.average(std::move(request)); }
@@ -84,7 +101,8 @@ class Trainer::Work {
   Training training_;
   std::optional<StepHandle> under_way_;
   WorkSpeed speed_;
-  std::vector<std::string> warnings_;
+  std::optional<double> loss_;  // smoothed
+  double progress_ = 0;         // the most so far
   Time batch_began_;
   Absence absence_;          // of the caller
   bool told_short_ = false;  // it is, as far as the others know
@@ -107,7 +125,8 @@ void Trainer::Work::take_up(Duration patience, std::optional<std::uint64_t> own_
   const bool at_first = peer_.newest_step() == 0;  // the others may have begun meanwhile
   if (!downloaded) {
     const Standing late = own_step ? Standing::behind : Standing::newcomer;
-    training_.load_state(own, own_step.value_or(step), at_first ? Standing::level : late);
+    training_.load_state(own, own_step.value_or(step), at_first ? Standing::level : late,
+                         training_.work());
     if (at_first) offer_own(0, own);
     return;
   }
@@ -149,7 +168,7 @@ Result<RunState> Trainer::Work::download_once(Duration patience, const Values& o
   return state;
 }
 
-// Its last batch outlasted the run. Where nobody is left who has more, it keeps what it has.
+// Its last batch outlasted the run.
 void Trainer::Work::take_up_the_end() {
   const Result<RunState> state =
       download(final_state_takes, attachments_.appended_to(training_.state()));
@@ -163,7 +182,7 @@ void Trainer::Work::resume(const Checkpoint& checkpoint, const std::vector<float
   if (attachments_.size() > 0) {
     attachments_.load_from_end_of(checkpoint.find(attachments_section)->values);
   }
-  training_.load_state(state, checkpoint.step, Training::Standing::level);
+  training_.load_state(state, checkpoint.step, Training::Standing::level, work_in(checkpoint));
   if (peer_.newest_step() > checkpoint.step) return take_up(patience, checkpoint.step);
   offer_own(checkpoint.step, state);
 }
@@ -175,6 +194,8 @@ Checkpoint Trainer::Work::checkpoint() {
   const std::uint64_t last = peer_.plan().steps;
   checkpoint.step = last > 0 ? std::min(training_.steps_begun(), last) : training_.steps_begun();
   checkpoint.local_steps = training_.local_steps();
+  checkpoint.notes.emplace_back(work_note, fmt::format("{}", training_.work()));
+  if (loss_) checkpoint.notes.emplace_back("loss", fmt::format("{}", *loss_));
   checkpoint.sections.push_back({state_section, training_.state()});
   if (const auto attached = attachments_.read(); !attached.empty()) {
     checkpoint.sections.push_back({attachments_section, {attached.begin(), attached.end()}});
@@ -192,6 +213,7 @@ std::vector<StepReport> Trainer::Work::after_batch(double samples, std::optional
   if (!(samples > 0) || !std::isfinite(samples)) samples = 0;
   absence_.is_back(RealLoop::now());
   training_.add_batch(samples);
+  if (loss && std::isfinite(*loss)) loss_ = std::lerp(loss_.value_or(*loss), *loss, loss_smoothing);
   if (loss) peer_.publish_progress(training_.local_steps(), *loss);
   speed_.worked(samples, RealLoop::now() - batch_began_);
   tell_work();
@@ -267,6 +289,7 @@ void Trainer::Work::offer_settled(const StepReport& report) {
   const bool due = RealLoop::now() >= offer_again_;
   is_behind_ = !due && (!settled || met_nobody(report));
   if (is_behind_) return;
+  if (training_.is_final({report.step, {}}) && !training_.has_final_state()) return;
   if (!settled && training_.standing() != Training::Standing::level) return;
   const Time began = RealLoop::now();
   offer_own(training_.steps_begun(), settled ? *std::move(settled) : training_.state());
@@ -277,7 +300,7 @@ void Trainer::Work::offer_settled(const StepReport& report) {
 }
 
 void Trainer::Work::offer_own(std::uint64_t step, Values state) {
-  offer({step, attachments_.appended_to(std::move(state))});
+  offer({step, attachments_.appended_to(std::move(state)), training_.work()});
 }
 
 // Who comes when the run is over takes what is offered then for its end.
@@ -288,17 +311,11 @@ void Trainer::Work::offer(RunState state) {
   MOSHPIT_ASSERT(offered);  // one model is as long as its run says, or there is no trainer
 }
 
-double Trainer::Work::passed() const {
-  const RunPlan& plan = peer_.plan();
-  if (plan.steps == 0) return 0;
-  const bool by_steps = plan.mode == TrainingMode::moshpit_sgd && plan.period_time == Duration{0};
-  const auto worked = static_cast<double>(training_.steps_since()) / plan.period;
-  // A step that all make together is made with the same rate by all: the clock is their steps, and
-  // not what a peer has heard of meanwhile.
-  const bool together = plan.mode == TrainingMode::collective;
-  const auto clock = static_cast<double>(together ? training_.steps_begun() : peer_.newest_step());
-  const double since = by_steps ? std::min(1.0, worked) : 0;
-  return std::min(1.0, (clock + since) / static_cast<double>(plan.steps));
+// A step that averages the state restarts the period, and that is no reason to fall back.
+double Trainer::Work::passed() {
+  const Training::Run known{peer_.newest_step(), false, RealLoop::since_boot()};
+  progress_ = std::max(progress_, training_.progress(known));
+  return progress_;
 }
 
 Result<StepReport> Trainer::Work::finish() {
@@ -310,19 +327,33 @@ Result<StepReport> Trainer::Work::finish() {
                  "The run is not over yet, and finish() would end it for all peers: to leave "
                  "early, destroy the trainer and then the peer.");
   }
-  if (training_.missed_the_closing(run())) take_up_the_end();
   StepReport report{training_.steps_begun(), {}, Duration{0}};
-  // All were through when this peer came: it has what they ended with.
-  if (training_.is_closed()) return report;
+  if (training_.can_join_the_closing(run())) {
+    Result<StepReport> last = close();
+    if (!last) return left;
+    report = *std::move(last);
+  }
+  if (!training_.has_final_state()) take_up_the_end();
+  if (peer_.has_left() && !training_.has_final_state()) return left;
+  if (training_.has_final_state()) return report;
+  return Error(ErrorCode::unreachable,
+               "The run ended without this peer, and no peer that has the final model can be "
+               "reached, so this peer's model is out of date. Take the final model from another "
+               "peer or from its checkpoint.");
+}
+
+Result<StepReport> Trainer::Work::close() {
+  StepReport report{training_.steps_begun(), {}, Duration{0}};
   peer_.meet(peer_.plan().steps, meeting_takes);
   while (auto request = training_.begin_closing(run())) {
     begin_step(*std::move(request));
     Result<StepReport> settled = settle();
-    if (!settled) return left;
+    if (!settled) return settled;
     if (settled->rounds.empty()) continue;  // what to average is chosen anew
     report = *std::move(settled);
   }
-  if (is_behind_) offer_own(training_.steps_begun(), training_.state());
+  if (is_behind_ && training_.has_final_state())
+    offer_own(training_.steps_begun(), training_.state());
   return report;
 }
 

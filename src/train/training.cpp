@@ -1,16 +1,15 @@
+// Training: batches, and when and with what a step begins. training_settle.cpp applies its outcome.
 #include "train/training.hpp"
 
 #include <algorithm>
 #include <cmath>
-#include <utility>
+#include <memory>
 
 #include "base/assert.hpp"
-#include "base/chunks.hpp"
 #include "base/hash.hpp"
+#include "base/norms.hpp"
 #include "codec/finite.hpp"
-#include "train/estimates.hpp"
 #include "train/model_memory.hpp"
-#include "train/step_effect.hpp"
 
 namespace moshpit {
 namespace {
@@ -21,22 +20,20 @@ namespace {
 // what it was.
 constexpr std::uint64_t closing_steps = 8;
 
-void replace_what_is_not_finite(std::span<float> values) {
-  for (float& value : values) {
-    if (!std::isfinite(value)) value = 0;
-  }
+// Added to the samples behind averaged parameters, so that a step in which nobody had time to work
+// still averages.
+constexpr double least_weight = 1;
+// Work that no step has taken in adds up for so many steps. Beyond that it would outweigh everybody.
+constexpr double steps_that_add_up = 8;
+
+void zero_unless_finite(std::span<float> values) {
+  if (!all_finite(values)) std::ranges::fill(values, 0.0f);
 }
 
-// Takes the next part of a vector.
-template <class Float>
-std::span<Float> next_part(std::span<Float>& rest, std::size_t size) {
-  const auto part = rest.first(size);
-  rest = rest.subspan(size);
-  return part;
-}
-
-void write_next(std::span<float>& rest, std::span<const float> part) {
-  std::ranges::copy(part, next_part(rest, part.size()).begin());
+// The steps up to this one that take in work.
+double steps_of_work(const RunPlan& plan, std::uint64_t step) {
+  const std::uint64_t of_the_state = plan.changes > 0 ? step / plan.state_every : 0;
+  return static_cast<double>(step - of_the_state);
 }
 
 }  // namespace
@@ -55,12 +52,15 @@ Training::Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, 
     : plan_(std::move(plan)),
       model_(std::move(model)),
       mode_(mode_of(plan_, model_, steps_begun)),
+      buffers_(model_.statistics),
       steps_begun_(steps_begun),
-      age_(standing, now) {
+      began_(now) {
   MOSHPIT_ASSERT(model_.gradients.size() == model_.parameters.size());
-  note_statistics();
-  MOSHPIT_ASSERT(model_.parameters.size() + model_.statistics.size() + averaged_memory().size() ==
+  MOSHPIT_ASSERT(model_.parameters.size() + model_.statistics.size() +
+                     shared_optimizer_state().size() ==
                  plan_.elements);
+  lineage_.restart(standing, 0);
+  if (has_replicas()) lineage_.note_replica(shared_parameters());
 }
 
 void Training::add_batch(double samples) {
@@ -69,30 +69,44 @@ void Training::add_batch(double samples) {
   ++batches_since_;
   if (samples == 0) return;  // it only takes part in the steps that others begin
   ++steps_since_;
-  const bool sound = std::visit([&](auto& mode) { return mode.add_batch(samples); }, mode_);
-  all_were_sound_ = all_were_sound_ && sound;
-  if (!sound) {
-    ++dropped_;
+  if (std::visit([&](auto& mode) { return mode.add_batch(samples); }, mode_)) {
+    fresh_samples_ += samples;
+    waiting_ += {samples, 1};
     return;
   }
-  fresh_samples_ += samples;
-  samples_since_ += samples;
+  ++dropped_;
+  warnings_.add({"batch",
+                 "A batch had NaN or infinite gradients and was skipped. If most batches do, "
+                 "training has diverged: lower the learning rate."});
+  model_.fetch(model_.statistics);
+  if (buffers_.repair()) model_.store(model_.statistics);
+}
+
+// 1 when a period of local steps is complete.
+double Training::part_of_period(const Run& run) const {
+  if (plan_.period_time == Duration{0}) return static_cast<double>(steps_since_) / plan_.period;
+  return steps_since_ == 0 ? 0 : seconds(run.now - began_) / seconds(plan_.period_time);
 }
 
 bool Training::is_due(const Run& run) const {
   if (under_way_ || is_over(run)) return false;
   if (run.newest_step > steps_begun_) return true;
-  const bool needs_work = plan_.mode == TrainingMode::moshpit_sgd ||
-                          averaged_at(plan_, steps_begun_ + 1) == Averaged::change;
-  if (!needs_work) return true;
-  const bool made = plan_.period_time == Duration{0}
-                        ? steps_since_ >= plan_.period
-                        : steps_since_ > 0 && run.now - age_.began() >= plan_.period_time;
-  return std::visit(
-      [&](const auto& mode) {
-        return mode.is_due({made, run.batch_reached});
-      },
-      mode_);
+  if (has_replicas() && averaged_at(plan_, steps_begun_ + 1) == Averaged::state) return true;
+  return makes_local_steps() ? part_of_period(run) >= 1 : run.batch_reached;
+}
+
+// The last step only hands over what is left. Peers that make each optimizer step together must use
+// the same learning rate for it, so they count only the steps that they have made.
+double Training::progress(const Run& run) const {
+  if (plan_.steps == 0) return 0;
+  const double all = steps_of_work(plan_, plan_.steps - 1);
+  double done = steps_of_work(plan_, steps_begun_);
+  if (makes_local_steps()) {
+    const double begun = steps_of_work(plan_, under_way_ ? under_way_->number : steps_begun_);
+    done =
+        std::max(begun + std::min(1.0, part_of_period(run)), steps_of_work(plan_, run.newest_step));
+  }
+  return done >= all ? 1 : done / all;
 }
 
 bool Training::is_over(const Run& run) const {
@@ -100,233 +114,175 @@ bool Training::is_over(const Run& run) const {
   return last > 0 && !under_way_ && std::max(steps_begun_ + 1, run.newest_step) >= last;
 }
 
-bool Training::is_closed() const { return steps_begun_ >= plan_.steps + closing_steps; }
-
-bool Training::missed_the_closing(const Run& run) const {
-  return !is_closed() && run.newest_step >= plan_.steps + closing_steps;
+bool Training::can_join_the_closing(const Run& run) const {
+  return std::max(steps_begun_, run.newest_step) < plan_.steps + closing_steps;
 }
 
 // Moshpit SGD hands over its last work with the first closing step, the others with the last step
 // of the run.
 std::optional<StepRequest> Training::begin_closing(Run run) {
-  if (is_closed()) return std::nullopt;
-  const bool local = plan_.mode == TrainingMode::moshpit_sgd;
-  run.newest_step = std::max(run.newest_step, local ? plan_.steps + 1 : plan_.steps);
+  if (steps_begun_ >= plan_.steps + closing_steps) return std::nullopt;
+  // Whoever begins the closing has missed none of it. The others have to meet somebody.
+  if (!is_closing(std::max(steps_begun_, run.newest_step))) {
+    const bool gave_all_work = steps_begun_ >= plan_.steps || !has_replicas();
+    has_final_state_ = gave_all_work && standing() != Standing::newcomer;
+  }
+  run.newest_step = std::max(run.newest_step, has_replicas() ? plan_.steps : plan_.steps + 1);
   StepRequest request = begin(run);
   request.unhurried = true;
   request.content = checksum(std::as_bytes(std::span(request.values)));
   return request;
 }
 
-bool Training::must_wait() const { return under_way_ && batches_since_ >= plan_.overlap; }
-
 StepRequest Training::begin(const Run& run) {
   MOSHPIT_ASSERT(!under_way_);
-  const bool all_agreed = std::exchange(all_agreed_, false);  // and nothing has changed since
-  if (!all_agreed) {
-    fetch_state(model_);
-    drop_what_is_not_finite();
-    auto* const local = std::get_if<LocalSgd>(&mode_);
-    if (local && samples_since_ <= fresh_samples_) local->carry_what_was_done_alone();
-  }
-  StepRequest request;
-  request.step = std::max(steps_begun_ + 1, run.newest_step);
-  request.what = averaged_at(plan_, request.step);
-  StepUnderWay& step = under_way_.emplace();
-  step.number = request.step;
-  step.what = request.what;
-  step.takes_work = step.what == Averaged::change || plan_.mode == TrainingMode::moshpit_sgd;
+  StepUnderWay step;
+  step.number = std::max(steps_begun_ + 1, run.newest_step);
+  step.what = averaged_at(plan_, step.number);
+  step.takes_work = step.what == Averaged::change || !has_replicas();
   // To the run's last step all are called before anybody begins it.
   step.others_began = run.newest_step > steps_begun_ && step.number != plan_.steps;
-  step.missed = age_.begin(step.number - steps_begun_ - 1, run.now);
+  step.repeats = std::exchange(all_agreed_, false) && step.what == Averaged::state;
+  Submission submission{step.repeats ? lineage_.provenance({}, {}) : inspect(step), {}};
+  if (step.what == Averaged::change && lineage_.is_state_needed()) {
+    Values state = Values::written(plan_.elements, {}, [this](auto out) { write_state(out); });
+    if (all_finite(state)) submission.state = std::move(state);
+  }
   if (step.takes_work) {
-    step.samples = std::exchange(samples_since_, 0);
+    step.work = std::exchange(waiting_, {});
     fresh_samples_ = 0;
   }
-  request.weight = age_.weight(step, plan_.weight_limit);
-  const bool as_before = all_agreed && request.what == Averaged::state;
-  request.values = as_before ? snapshot_ : contribution(request.what);
-  snapshot_ = request.values;
+  under_way_ = step;
+  began_ = run.now;
   local_steps_given_ = local_steps_;
   batches_since_ = steps_since_ = 0;
-  auto* const collective = std::get_if<CollectiveBatch>(&mode_);
-  if (collective && request.what == Averaged::change && standing() == Standing::level) {
-    collective->look_ahead();
+  if (!step.repeats) snapshot_ = contribution(step.what);
+  return {.what = step.what,
+          .values = snapshot_,
+          .weight = weight_of(step),
+          .step = step.number,
+          .submission = std::make_shared<const Submission>(std::move(submission))};
+}
+
+Magnitude Training::update(const LocalWork& work) {
+  return std::visit([&](auto& mode) { return mode.update(work); }, mode_);
+}
+
+// Nothing if a value is not finite.
+std::optional<Provenance> Training::measure(const StepUnderWay& step) {
+  const Magnitude of_update = step.takes_work ? update(waiting_) : Magnitude();
+  Magnitude of_estimates;
+  if (step.what == Averaged::state) {
+    of_estimates.norm = std::hypot(norm_of(model_.statistics), norm_of(shared_optimizer_state()));
   }
-  return request;
+  const bool is_finite = std::isfinite(of_update.norm) && std::isfinite(of_estimates.norm) &&
+                         (!has_replicas() || lineage_.note_movement(shared_parameters())) &&
+                         std::visit([](auto& mode) { return mode.keeps_finite_state(); }, mode_);
+  if (!is_finite) return std::nullopt;
+  return lineage_.provenance(of_update, of_estimates);
+}
+
+// Makes sure that all that the step is given is finite.
+Provenance Training::inspect(const StepUnderWay& step) {
+  fetch_state(model_);
+  if (buffers_.repair()) model_.store(model_.statistics);
+  buffers_.note();
+  if (auto provenance = measure(step)) return *std::move(provenance);
+  ++dropped_;
+  warnings_.add({"diverged",
+                 "This peer's parameters or optimizer state became NaN or infinite, so its "
+                 "work since the last averaging step was dropped. If this repeats, training has "
+                 "diverged: lower the learning rate."});
+  discard_work();
+  // There is nothing to go back to.
+  if (!all_finite(shared_parameters())) {
+    std::ranges::fill(shared_parameters(), 0.0f);
+    std::visit([&](auto& mode) { mode.restart(steps_begun_); }, mode_);
+    lineage_.restart(Standing::newcomer, 0);
+  }
+  zero_unless_finite(shared_optimizer_state());
+  if (has_replicas()) lineage_.note_replica(shared_parameters());
+  store_state(model_);
+  return lineage_.provenance({}, {});
+}
+
+// The group may lower it (average/verdict.hpp).
+double Training::weight_of(const StepUnderWay& step) const {
+  if (standing() == Standing::newcomer) return 0;
+  if (!step.takes_work) return 1;
+  const double weight = step.work.samples + (step.what == Averaged::state ? least_weight : 0);
+  const double age = std::max(1.0, static_cast<double>(steps_in_vain_) / steps_that_add_up);
+  return std::min(weight, plan_.weight_limit) / age;
 }
 
 // Where the one before lay, unless somebody still holds that.
 Values Training::contribution(Averaged what) {
-  if (what == Averaged::state) {
-    MOSHPIT_ASSERT(!has_run_away());  // or the snapshot would be needed for it
-    return Values::written(plan_.elements, std::move(snapshot_),
-                           [this](std::span<float> state) { write_state(state); });
-  }
-  return Values::written(model_.parameters.size(), std::move(snapshot_),
-                         [this](std::span<float> change) {
-                           std::visit([&](auto& mode) { mode.write_change(change); }, mode_);
-                         });
+  const bool is_state = what == Averaged::state;
+  const auto write = [&](std::span<float> out) {
+    if (is_state) return write_state(out);
+    std::visit([&](auto& mode) { mode.write_change(out); }, mode_);
+  };
+  return Values::written(is_state ? plan_.elements : model_.parameters.size(), std::move(snapshot_),
+                         write);
 }
 
-std::span<float> Training::averaged_parameters() {
+std::span<float> Training::shared_parameters() {
   return std::visit([](auto& mode) { return mode.parameters(); }, mode_);
 }
 
-std::span<float> Training::averaged_memory() {
+std::span<float> Training::shared_optimizer_state() {
   return std::visit([](auto& mode) { return mode.optimizer_state(); }, mode_);
 }
 
+void Training::write_state(std::span<float> state) {
+  auto next = state.begin();
+  for (const auto part : {shared_parameters(), model_.statistics, shared_optimizer_state()}) {
+    next = std::ranges::copy(part, next).out;
+  }
+}
+
+// No group has judged the latest local work yet. It is in the buffers, and in Moshpit SGD in all of
+// the state.
 std::vector<float> Training::state() {
   fetch_state(model_);
+  if (buffers_.repair()) model_.store(model_.statistics);
   std::vector<float> state(plan_.elements);
   write_state(state);
+  LocalWork work = waiting_;
+  if (under_way_) work += under_way_->work;
+  const bool is_broken =
+      makes_local_steps() && (lineage_.is_far_out(update(work), plan_.outlier_factor) ||
+                              !all_finite(shared_optimizer_state()));
+  if (!is_broken) return state;
+  if (const auto* const local = std::get_if<LocalSgd>(&mode_)) {
+    std::fill(std::ranges::copy(local->latest_mean(), state.begin()).out, state.end(), 0.0F);
+  }
+  std::ranges::copy(buffers_.remembered(),
+                    std::span(state).subspan(model_.parameters.size()).begin());
   return state;
 }
 
-void Training::write_state(std::span<float> state) {
-  const auto* const local = std::get_if<LocalSgd>(&mode_);
-  if (has_run_away() && local) {
-    write_next(state, local->sound_parameters());
-    write_next(state, sound_statistics_);
-    std::ranges::fill(state, 0.0f);
-    return;
-  }
-  write_next(state, averaged_parameters());
-  write_next(state, has_run_away() ? std::span<const float>(sound_statistics_) : model_.statistics);
-  write_next(state, averaged_memory());
-}
-
-// Parameters may be finite and yet far from anywhere: then their gradients are not. Where it was
-// only a bad batch, one peer loses the work of a period; otherwise all would lose theirs.
-bool Training::has_run_away() const { return !is_collective() && !all_were_sound_; }
-
-// A peer whose training has run away goes back to where the others last saw it.
-void Training::drop_what_is_not_finite() {
-  const bool sound = !has_run_away() && all_finite(model_.parameters) &&
-                     all_finite(model_.statistics) && all_finite(averaged_memory());
-  all_were_sound_ = true;
-  if (sound) return;
-  ++dropped_;
-  if (auto* const collective = std::get_if<CollectiveBatch>(&mode_)) {
-    collective->restart(steps_begun_);
-    // These parameters are made by averages, and nothing sound of them is left.
-    if (!all_finite(model_.parameters)) age_.lose_state();
-  } else {
-    samples_since_ = 0;  // the work behind them is gone
-    std::visit([](auto& mode) { mode.discard_work(); }, mode_);
-  }
-  std::ranges::copy(sound_statistics_, model_.statistics.begin());
-  replace_what_is_not_finite(model_.parameters);
-  replace_what_is_not_finite(model_.statistics);
-  std::ranges::fill(model_.own_memory, 0.0f);
-  if (!all_finite(averaged_memory())) std::ranges::fill(averaged_memory(), 0.0f);
-  store_state(model_);
-}
-
-void Training::note_statistics() {
-  sound_statistics_.assign(model_.statistics.begin(), model_.statistics.end());
-}
-
-// The step is over also if the caller's optimizer throws.
-struct Training::Over {
-  std::optional<StepUnderWay>& step;
-  ~Over() { step.reset(); }
-};
-
-void Training::settle(StepOutcome outcome) {
-  MOSHPIT_ASSERT(under_way_);
-  std::visit([](auto& mode) { mode.end_step(); }, mode_);
-  if (outcome.report.rounds.empty()) return abandon();
-  const Over over{under_way_};
-  const StepUnderWay& step = *under_way_;
-  steps_begun_ = outcome.report.step;
-  const bool was_newcomer = standing() == Standing::newcomer;
-  const bool is_state = step.what == Averaged::state;
-  // Not where all held the same: then these are the values that were given, in their place.
-  const bool is_news = !replaced_everything(outcome) || outcome.values.data() != snapshot_.data();
-  all_agreed_ = is_state && !is_news;
-  if (is_state && is_news) {
-    if (!was_newcomer) keep_the_run(outcome);
-    settle_state(outcome);
-  } else if (!is_state && !was_newcomer) {
-    std::visit([&](auto& mode) { mode.take_change(ended(outcome)); }, mode_);
-  }
-  if (step.is_in_vain(outcome)) put_back();
-  age_.settle(step, outcome);
-  if (standing() == Standing::newcomer) return;
-  if (was_newcomer) forget_own_work();
-  const bool settled = replaced_everything(outcome) || step.is_lone(outcome.report);
-  if (is_state && settled && is_news) settled_ = std::move(outcome.values);
-}
-
-void Training::abandon() {
-  std::visit([](auto& mode) { mode.end_step(); }, mode_);
-  put_back();
-  under_way_.reset();
-}
-
-void Training::put_back() {
-  if (is_collective() && (under_way_->what == Averaged::state || standing() == Standing::newcomer))
-    return;
-  std::visit([&](auto& mode) { mode.put_back(snapshot_, under_way_->samples); }, mode_);
-  samples_since_ += under_way_->samples;
-}
-
-EndedStep Training::ended(const StepOutcome& outcome) const {
-  return {outcome, snapshot_, under_way_->is_lone(outcome.report), under_way_->samples > 0,
-          standing() != Standing::newcomer};
-}
-
-void Training::settle_state(const StepOutcome& outcome) {
-  const std::size_t parameters = model_.parameters.size();
-  const std::size_t statistics = model_.statistics.size();
-  fetch_state(model_);
-  std::visit([&](auto& mode) { mode.take_parameters(ended(outcome)); }, mode_);
-  settle_estimates(outcome, parameters, model_.statistics);
-  if (all_were_sound_) note_statistics();
-  settle_estimates(outcome, parameters + statistics, averaged_memory());
-  store_state(model_);
-}
-
-// What the batches of a newcomer did to them belongs to a model that is gone.
-void Training::settle_estimates(const StepOutcome& outcome, std::size_t begin,
-                                std::span<float> own) {
-  if (standing() == Standing::newcomer) return assign_mean(outcome, begin, own);
-  apply_to_estimates(outcome, begin, snapshot_, own);
-}
-
-// The gradients of a newcomer, and what its optimizer keeps to itself, belong to that model, too.
-void Training::forget_own_work() {
-  if (plan_.mode != TrainingMode::moshpit_sgd)
-    std::visit([](auto& mode) { mode.discard_work(); }, mode_);
-  std::ranges::fill(model_.own_memory, 0.0f);
-  store_state(model_);
-  samples_since_ = fresh_samples_ = 0;
-}
-
-// Where each step averages the state, its age is in the weight of the work; and before the first
-// step all have the same.
 void Training::take_up(const RunState& downloaded) {
-  const bool at_first = std::max(steps_begun_, downloaded.step) == 0;
-  const bool level = plan_.mode == TrainingMode::moshpit_sgd || at_first;
-  load_state(std::span(downloaded.values).first(plan_.elements), downloaded.step,
-             level ? Standing::level : Standing::behind);
+  load_state(std::span(downloaded.values).first(plan_.elements), downloaded.step, Standing::level,
+             downloaded.work);
 }
 
-void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing) {
+void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing,
+                          double work) {
   MOSHPIT_ASSERT(!under_way_ && state.size() == plan_.elements);
   fetch_state(model_);
-  std::ranges::copy(next_part(state, model_.parameters.size()), averaged_parameters().begin());
-  std::ranges::copy(next_part(state, model_.statistics.size()), model_.statistics.begin());
-  std::ranges::copy(state, averaged_memory().begin());
+  for (const auto part : {shared_parameters(), model_.statistics, shared_optimizer_state()}) {
+    std::ranges::copy(state.first(part.size()), part.begin());
+    state = state.subspan(part.size());
+  }
   std::visit([&](auto& mode) { mode.restart(step); }, mode_);
   store_state(model_);
-  note_statistics();
-  all_were_sound_ = true;
+  buffers_.note();
+  lineage_.restart(standing, work);
+  if (has_replicas()) lineage_.note_replica(shared_parameters());
   all_agreed_ = false;
+  has_final_state_ = is_closing(step) && standing != Standing::newcomer;
   steps_begun_ = std::max(steps_begun_, step);
-  age_.begin_anew(standing, steps_begun_ - step);
 }
 
 }  // namespace moshpit

@@ -1,28 +1,33 @@
-// Training: decides when a peer averages, what it hands over and what it makes of the outcome, in
-// each of the three ways to train (trainer.hpp). Who drives it does the local work and runs the
-// steps: Trainer in the real world, a coroutine in the simulated one. Pure; the model's memory is
-// read and changed inside add_batch(), begin() and settle() only.
+// Training: decides when a peer averages, what it hands over and what it makes of the outcome. What
+// differs between the three modes is in their own types (mode.hpp). Its driver does the local work
+// and runs the steps: Trainer in the real world, a coroutine in the simulated one. Pure; the model's
+// memory is read and changed only inside these functions.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "moshpit/peer.hpp"
 #include "moshpit/trained_model.hpp"
+#include "train/buffers.hpp"
 #include "train/collective_batch.hpp"
+#include "train/lineage.hpp"
 #include "train/local_sgd.hpp"
 #include "train/outer_steps.hpp"
-#include "train/staleness.hpp"
+#include "train/step_under_way.hpp"
+#include "train/warnings.hpp"
 
 namespace moshpit {
 
 class Training {
  public:
-  using Standing = Staleness::Standing;
+  using Standing = Lineage::Standing;
 
   // Requires: the lengths are those of the plan.
   Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, Standing standing,
@@ -45,98 +50,106 @@ class Training {
   StepRequest begin(const Run& run);
   bool is_under_way() const { return under_way_.has_value(); }
   // Whether no batch may be added before the step under way is settled.
-  bool must_wait() const;
+  bool must_wait() const { return under_way_ && batches_since_ >= plan_.overlap; }
   // Whether steps may begin and be settled between two parts of a batch, whose gradients are being
   // added up. Not where the gradients themselves are averaged, nor where nobody works beside a
   // step.
-  bool goes_on_within_batch() const { return !is_collective() && plan_.overlap > 0; }
+  bool goes_on_within_batch() const { return makes_local_steps() && plan_.overlap > 0; }
+  // Requires: an outcome with rounds has a review.
   void settle(StepOutcome outcome);
   // The step will have no outcome: its work counts again.
   void abandon();
 
+  // The part of the run's work that is done, from 0 to 1.
+  double progress(const Run& run) const;
   // The run's last averaging step has begun, somewhere.
   bool is_over(const Run& run) const;
 
   // What ends a run: steps without local work between them, in which the peers come to agree. The
   // next one; nothing if all are made. Requires: is_over().
   std::optional<StepRequest> begin_closing(Run run);
-  bool is_closed() const;
-  // The others are through with them, and this peer would make its own alone: it is to take_up()
-  // what they ended with, if anybody still gives that.
-  bool missed_the_closing(const Run& run) const;
-  // Whether this peer has what the run ended with. Requires: is_closed().
-  bool has_final_state() const { return standing() != Standing::newcomer; }
+  // Whether any of them is left that others have not begun.
+  bool can_join_the_closing(const Run& run) const;
+  // Whether this peer has the model that the run ended with. If it has not after the closing steps,
+  // it is to take_up() that model from the others.
+  bool has_final_state() const { return has_final_state_; }
   // Whether the state is of one of those steps.
-  bool is_final(const RunState& state) const { return state.step > plan_.steps; }
+  bool is_final(const RunState& state) const { return is_closing(state.step); }
 
   // The state as a newcomer needs it: what the last settled step of the state gave to all of a
   // group, byte for byte; taken out once. Nothing if there is none that is new.
   std::optional<Values> take_settled() { return std::exchange(settled_, std::nullopt); }
-  // As take_settled(), but as it is now; where this peer's training has run away, what it will go
-  // back to.
+  // As take_settled(), but as it is now, and without local work that is plainly broken.
   std::vector<float> state();
-  // The same, as it was at this step of the run: it lacks those that have begun since. Requires: no
-  // step is under way, plan.elements values.
-  void load_state(std::span<const float> state, std::uint64_t step, Standing standing);
+  // The same, as it was at this step of the run, after so many samples. Requires: no step is under
+  // way, plan.elements values.
+  void load_state(std::span<const float> state, std::uint64_t step, Standing standing,
+                  double work = 0);
   // As load_state(), for one that others gave.
   void take_up(const RunState& downloaded);
 
-  Standing standing() const { return age_.standing(); }
+  Standing standing() const { return lineage_.standing(); }
+  double work() const { return lineage_.work(); }  // the samples behind the state
   std::uint64_t steps_begun() const { return steps_begun_; }
   std::uint64_t local_steps() const { return local_steps_; }  // batches
   // How many of them were in what the latest averaging step was given.
   std::uint64_t local_steps_given() const { return local_steps_given_; }
   // Work that is in no average yet, in samples.
-  double samples_since_step() const { return samples_since_; }
+  double samples_since_step() const { return waiting_.samples; }
   // Without the work of earlier steps that came to nothing.
   double fresh_samples() const { return fresh_samples_; }
-  // Local steps since the last averaging step began.
-  std::uint64_t steps_since() const { return steps_since_; }
-  // Batches, and averages of this peer, that were not finite and were dropped.
+  // Batches that were not finite, and periods of local work that were broken.
   std::uint64_t dropped() const { return dropped_; }
+  std::vector<std::string> take_warnings() { return warnings_.take(); }
 
  private:
-  struct Over;
-
   using AnyMode = std::variant<LocalSgd, CollectiveBatch, OuterSteps>;
   static AnyMode mode_of(const RunPlan& plan, const TrainedModel& model, std::uint64_t step);
 
-  bool is_collective() const { return plan_.mode == TrainingMode::collective; }
+  // Whether all peers hold the same parameters between steps, and average changes of them.
+  bool has_replicas() const { return plan_.mode != TrainingMode::moshpit_sgd; }
+  bool makes_local_steps() const { return plan_.mode != TrainingMode::collective; }
+  bool is_closing(std::uint64_t step) const { return plan_.steps > 0 && step > plan_.steps; }
+  double part_of_period(const Run& run) const;
+
+  std::span<float> shared_parameters();
+  std::span<float> shared_optimizer_state();
+  Magnitude update(const LocalWork& work);
+  std::optional<Provenance> measure(const StepUnderWay& step);
+  Provenance inspect(const StepUnderWay& step);
+  double weight_of(const StepUnderWay& step) const;
   void write_state(std::span<float> state);
-  bool has_run_away() const;
-  void drop_what_is_not_finite();
-  void note_statistics();
-  EndedStep ended(const StepOutcome& outcome) const;
-  void settle_state(const StepOutcome& outcome);
-  void settle_estimates(const StepOutcome& outcome, std::size_t begin, std::span<float> own);
-  void forget_own_work();
-  void put_back();
   Values contribution(Averaged what);
-  std::span<float> averaged_parameters();
-  std::span<float> averaged_memory();
+
+  void apply(const StepUnderWay& step, StepOutcome& outcome);
+  void take_state(const EndedStep& step);
+  void take_group_state(const Values& state, bool keeps_work);
+  void put_back(const StepUnderWay& step);
+  void discard_work();
 
   RunPlan plan_;
   TrainedModel model_;
   AnyMode mode_;
-  Values snapshot_;                      // what the latest step was given
-  std::vector<float> sound_statistics_;  // as the latest step of the state left them
-  bool all_agreed_ = false;              // the latest step of the state found nothing to average
+  Buffers buffers_;
+  Lineage lineage_;
+  Warnings warnings_;
   std::optional<StepUnderWay> under_way_;
+  Values snapshot_;  // what the latest step was given
   std::optional<Values> settled_;
+  bool all_agreed_ = false;  // the latest step found nothing to average, and nothing changed since
+  bool has_final_state_ = false;
   std::uint64_t steps_begun_;
-  Staleness age_;
+  Time began_;  // the latest step
   std::uint64_t local_steps_ = 0;
   std::uint64_t local_steps_given_ = 0;
   // Since the last averaging step began: batches, and those of them that had samples. The others
   // may take no time at all, and are no reason to begin a step.
   std::uint64_t batches_since_ = 0;
   std::uint64_t steps_since_ = 0;
-  double samples_since_ = 0;
-  double fresh_samples_ = 0;  // of them since a step was last given any
+  LocalWork waiting_;                // for a step that takes it in
+  double fresh_samples_ = 0;         // of that, since a step was last given any
+  std::uint64_t steps_in_vain_ = 0;  // that did not take it in
   std::uint64_t dropped_ = 0;
-  // Batches since the last averaging step. One of them may have thrown the parameters so far off
-  // that later ones find nothing wrong.
-  bool all_were_sound_ = true;
 };
 
 }  // namespace moshpit

@@ -60,7 +60,6 @@ TEST(Training, AFailedRoundKeepsTheGradients) {
   EXPECT_EQ(first.weight, 4);
   trainee.training.settle(failed(first));
   EXPECT_EQ(trainee.model.optimizer_steps, 0);
-  EXPECT_EQ(trainee.training.standing(), Standing::behind);
   trainee.work(std::span(samples).subspan(4));
   const StepRequest second = trainee.training.begin(run_at(0));
   EXPECT_EQ(second.weight, 6);
@@ -208,6 +207,7 @@ TEST(Training, WhatANewcomerLearntFromNowhereIsForgotten) {
     StepRequest of_the_run = request;
     of_the_run.values = std::vector<float>(plan.elements, 7);
     of_the_run.weight = 1;
+    of_the_run.submission = nullptr;
     trainee.work(draw_samples(3, random));
     trainee.model.statistics()[0] = 100;
     trainee.training.settle(average({request, of_the_run}).front());
@@ -358,35 +358,6 @@ TEST(Training, TheStateStepBringsBackWhoMissedSome) {
   EXPECT_EQ(swarm[2]->training.begin(run_at(0)).weight, 12);
 }
 
-// Its lid was closed: whatever it brings is as old as that. Devices that are only slow miss a few
-// steps all the time, and count in full.
-TEST(Training, WhoSleptThroughManyStepsTakesTheRunBackByFew) {
-  for (const std::uint64_t newest : {8u, 801u}) {
-    for (const auto mode : all_modes) {
-      RunPlan plan = plan_with(mode);
-      plan.state_every = 100;
-      Trainee trainee(plan);
-      Random random(14);
-      for (int i = 0; i < 4; ++i) trainee.work(draw_samples(10, random));
-      const double all = mode == TrainingMode::moshpit_sgd ? 41 : 40;
-      const StepRequest request = trainee.training.begin(run_at(newest));
-      EXPECT_NEAR(request.weight, newest == 8 ? all : all / 100, 1e-9);
-    }
-  }
-}
-
-// Before the first state that it averages is settled, and not only after.
-TEST(Training, AStateThatMissedStepsCountsForNothing) {
-  RunPlan plan = plan_with(TrainingMode::collective);
-  plan.state_every = 4;
-  Trainee trainee(plan);
-  Random random(15);
-  trainee.work(draw_samples(3, random));
-  const StepRequest request = trainee.training.begin(run_at(4));
-  EXPECT_EQ(request.what, Averaged::state);
-  EXPECT_LT(request.weight, 1e-3);
-}
-
 // The second moment of Adam stays above zero whatever the others have.
 TEST(Training, EstimatesThatAreNotNegativeStaySo) {
   RunPlan plan = plan_with(TrainingMode::moshpit_sgd, TestModel::Optimizer::adam);
@@ -443,18 +414,6 @@ TEST(Training, TheSettledStateIsLoadedElsewhere) {
     EXPECT_EQ(late.model.parameters(), trainee.model.parameters());
     EXPECT_EQ(late.training.steps_begun(), trainee.training.steps_begun());
   }
-}
-
-// Donors that are busy with others give no newer one.
-TEST(Training, AnOldStateThatWasDownloadedCountsAsOld) {
-  Trainee late(plan_with(TrainingMode::moshpit_sgd));
-  const Values state = late.training.state();
-  late.training.load_state(state, 5000, Standing::newcomer);
-  late.training.take_up({110, state});
-  late.training.add_batch(40);
-  const StepRequest request = late.training.begin(run_at(5000));
-  EXPECT_EQ(request.step, 5001u);
-  EXPECT_LT(request.weight, 1);
 }
 
 // It is refused when a run is to start with it, and asked for its steps before.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.hpp"
+#include "base/norms.hpp"
 #include "codec/finite.hpp"
 
 namespace moshpit {
@@ -14,6 +15,8 @@ bool WeightedMean::add(std::span<const float> vector, double samples) {
   samples_ += samples;
   return true;
 }
+
+double WeightedMean::norm() const { return samples_ > 0 ? norm_of(sum_) / samples_ : 0; }
 
 void WeightedMean::take(std::span<float> mean) {
   MOSHPIT_ASSERT(mean.size() == sum_.size());

@@ -2,11 +2,14 @@
 // is when nobody fails.
 #pragma once
 
+#include <algorithm>
 #include <cmath>
 #include <cstddef>
+#include <memory>
 #include <span>
 #include <vector>
 
+#include "average/admission.hpp"
 #include "base/random.hpp"
 #include "train/training.hpp"
 
@@ -98,55 +101,110 @@ inline std::vector<TestModel::Sample> draw_samples(std::size_t count, Random& ra
   return samples;
 }
 
-// What a step of the run does to everybody's values: the weighted mean, if anybody has weight.
-inline std::vector<StepOutcome> average(const std::vector<StepRequest>& requests) {
-  std::vector<double> sum(requests.front().values.size());
-  double weight = 0;
-  for (const StepRequest& request : requests) {
-    weight += request.weight;
-    for (std::size_t i = 0; i < sum.size(); ++i) sum[i] += request.weight * request.values[i];
+// One round of these members, as a real group makes it, but for the network.
+class TestRound {
+ public:
+  TestRound(const std::vector<StepRequest>& requests, double outlier_factor) {
+    for (const StepRequest& request : requests) {
+      StepRequest reviewed = request;
+      if (!reviewed.submission) reviewed.submission = std::make_shared<const Submission>();
+      admissions_.emplace_back(reviewed, outlier_factor);
+      vectors_.emplace_back(request.values, request.weight);
+      group_.members.emplace_back().id.bytes[0] = static_cast<std::byte>(vectors_.size());
+      group_.notes.push_back(admissions_.back().note());
+      steps_.push_back(request.step);
+    }
+    for (group_.self = 0; group_.self < vectors_.size(); ++group_.self) {
+      admissions_[group_.self].group_formed(&group_, grid_, vectors_[group_.self]);
+    }
   }
-  std::vector<StepOutcome> outcomes;
-  MemberSet all;
-  for (std::size_t i = 0; i < requests.size(); ++i) all.set(i);
-  for (const StepRequest& request : requests) {
-    StepOutcome outcome;
-    outcome.report.step = request.step;
-    outcome.report.rounds.resize(1);
-    RoundReport& round = outcome.report.rounds[0];
-    round.outcome = weight > 0 ? RoundOutcome::averaged : RoundOutcome::failed;
-    round.members.resize(requests.size());
-    round.self = outcomes.size();
-    round.view = all;
-    const double mean_weight = weight / static_cast<double>(requests.size());
-    round.chunks = {{0, sum.size(), weight > 0, all, mean_weight}};
-    std::vector<float> values = request.values.copied();
-    outcome.chunk_elements = sum.size();
-    outcome.chunks = {weight > 0 ? ChunkOutcome::averaged : ChunkOutcome::kept};
+
+  // With the mean of the contributors. Without any the round fails.
+  std::vector<StepOutcome> end(MemberSet contributors, RoundOutcome otherwise) {
+    std::vector<StepOutcome> outcomes;
+    for (std::size_t i = 0; i < vectors_.size(); ++i) {
+      outcomes.push_back(reduce(vectors_, i, contributors, otherwise));
+      admissions_[i].round_ended(outcomes[i].report.rounds[0]);
+    }
+    if (admissions_[0].group_for_state()) average_states();
+    for (std::size_t i = 0; i < vectors_.size(); ++i) {
+      outcomes[i].review = std::make_shared<const Review>(admissions_[i].review());
+    }
+    return outcomes;
+  }
+
+  MemberSet everybody() const { return ~MemberSet() >> (group_size_limit - vectors_.size()); }
+
+ private:
+  void average_states() {
+    std::size_t elements = 0;
+    for (const Admission& one : admissions_) {
+      elements = std::max(elements, one.state_to_give(1).values.size());
+    }
+    std::vector<WeightedVector> states;
+    for (const Admission& one : admissions_) states.push_back(one.state_to_give(elements));
+    const StepOutcome mean = reduce(states, 0, everybody(), RoundOutcome::failed);
+    for (Admission& one : admissions_) one.state_averaged(mean.report.rounds[0], mean.values);
+  }
+
+  StepOutcome reduce(const std::vector<WeightedVector>& vectors, std::size_t self,
+                     MemberSet contributors, RoundOutcome otherwise) const {
+    std::vector<float> values = vectors[self].values.copied();
+    std::vector<double> sum(values.size());
+    double weight = 0;
+    for (std::size_t member = 0; member < vectors.size(); ++member) {
+      const double part = contributors[member] ? vectors[member].weights[0] : 0;
+      weight += part;
+      for (std::size_t i = 0; i < sum.size(); ++i) sum[i] += part * vectors[member].values[i];
+    }
     for (std::size_t i = 0; weight > 0 && i < sum.size(); ++i) {
       values[i] = static_cast<float>(sum[i] / weight);
     }
-    outcome.values = std::move(values);
-    outcomes.push_back(std::move(outcome));
+    StepOutcome outcome;
+    outcome.report.step = steps_[self];
+    RoundReport& round = outcome.report.rounds.emplace_back();
+    round.outcome = weight > 0 ? RoundOutcome::averaged : otherwise;
+    round.members.resize(vectors.size());
+    round.self = self;
+    if (contributors.any()) round.view = everybody();
+    const double mean_weight = weight > 0 ? weight / static_cast<double>(contributors.count()) : 0;
+    round.chunks = {{0, sum.size(), weight > 0, contributors, mean_weight}};
+    outcome.chunk_elements = sum.size();
+    const ChunkOutcome mine = contributors[self] ? ChunkOutcome::averaged : ChunkOutcome::left_out;
+    outcome.chunks = {weight > 0 ? mine : ChunkOutcome::kept};
+    outcome.values = weight > 0 ? Values(std::move(values)) : vectors[self].values;
+    return outcome;
   }
-  return outcomes;
+
+  Grid grid_ = Grid::create(16, 1).value();
+  Group group_;
+  std::vector<Admission> admissions_;
+  std::vector<WeightedVector> vectors_;
+  std::vector<std::uint64_t> steps_;
+};
+
+// What a step of the run does to everybody's values: the weighted mean, if anybody has weight.
+inline std::vector<StepOutcome> average(const std::vector<StepRequest>& requests,
+                                        double outlier_factor = RunPlan().outlier_factor) {
+  TestRound round(requests, outlier_factor);
+  return round.end(round.everybody(), RoundOutcome::failed);
 }
 
 // A step whose round failed: everything stays.
 inline StepOutcome failed(const StepRequest& request) {
-  StepOutcome outcome = average({request}).front();
-  outcome.report.rounds[0].outcome = RoundOutcome::failed;
-  outcome.report.rounds[0].view.reset();
-  outcome.values = request.values;
-  outcome.chunks = {ChunkOutcome::kept};
-  return outcome;
+  return TestRound({request}, RunPlan().outlier_factor).end({}, RoundOutcome::failed).front();
 }
 
 // A step in which nobody else came.
 inline StepOutcome alone(const StepRequest& request) {
-  StepOutcome outcome = failed(request);
-  outcome.report.rounds[0].outcome = RoundOutcome::alone;
-  return outcome;
+  return TestRound({request}, RunPlan().outlier_factor).end({}, RoundOutcome::alone).front();
+}
+
+// The other has a mean, and this peer's values came too late for it.
+inline StepOutcome left_out_beside(const StepRequest& request, const StepRequest& other) {
+  return TestRound({request, other}, RunPlan().outlier_factor)
+      .end(0b10, RoundOutcome::failed)
+      .front();
 }
 
 }  // namespace moshpit

@@ -1,0 +1,183 @@
+#include "average/admission.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <limits>
+#include <utility>
+
+#include "wire/provenance_messages.hpp"
+
+namespace moshpit {
+namespace {
+
+// A member that says nothing readable, as one that calls Peer::average() itself, is no measure for
+// the others.
+std::vector<Provenance> provenances_in(const Group& group) {
+  Provenance unknown;
+  unknown.has_state = false;
+  std::vector<Provenance> members(group.size(), unknown);
+  for (std::size_t i = 0; i < group.notes.size(); ++i) {
+    members[i] = decode_provenance(group.notes[i]).value_or(unknown);
+  }
+  return members;
+}
+
+bool all_were_averaged(const RoundReport& report) {
+  return !report.chunks.empty() && std::ranges::all_of(report.chunks, &ChunkReport::averaged);
+}
+
+TrainingWarning outlier_warning(const std::string& peer, const Excess& excess) {
+  constexpr std::array subjects{"update", "latest optimizer step", "optimizer state or buffers"};
+  return {"outlier " + peer,
+          fmt::format("{} was left out of an averaging step, because the norm of its {} was {:.3g} "
+                      "times the usual one. It continues from the last good state. Check its "
+                      "learning rate, data and hardware; if this is intended, start the run with a "
+                      "larger outlier factor, or 0.",
+                      peer, subjects[excess.gauge], excess.times)};
+}
+
+TrainingWarning settings_warning(const std::string& peer, const std::string& theirs,
+                                 const std::string& ours) {
+  return {"settings",
+          fmt::format("{} made the same optimizer step with other settings: '{}' there, '{}' here. "
+                      "All peers of a collective run need the same learning rate: compute it from "
+                      "the trainer's progress, not with a scheduler that counts local batches.",
+                      peer, theirs, ours)};
+}
+
+}  // namespace
+
+Admission::Admission(const StepRequest& request, double outlier_factor)
+    : submission_(*request.submission), rules_{request.what, outlier_factor} {
+  review_.provenance = submission_.provenance;
+  review_.provenance.weight = request.weight;
+  review_.provenance.brings_state = !submission_.state.empty();
+}
+
+Bytes Admission::note() const { return encode(review_.provenance); }
+
+void Admission::group_formed(const Group* group, const Grid& grid, WeightedVector& vector) {
+  Provenance& own = review_.provenance;
+  members_ = group != nullptr ? provenances_in(*group) : std::vector{own};
+  self_ = group != nullptr ? group->self : 0;
+  rules_.grid_dimensions = grid.dimensions();
+  verdict_ = verdict_on(members_, rules_);
+  const MemberVerdict& verdict = verdict_.members[self_];
+  for (double& weight : vector.weights) weight *= verdict.factor;
+  own.weight *= verdict.factor;
+  own.step_work = verdict_.step_work;
+  for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
+    own.gauges[gauge].usual = usual_after(members_, verdict_, self_, gauge, rules_.outlier_factor);
+  }
+  review_.is_outlier = review_.is_outlier || verdict.outlier;
+  review_.is_behind = !verdict.gives_state;
+  if (rules_.what == Averaged::change) compare_replicas(group);
+  note_warnings(group);
+}
+
+// The members of a group that is in line count their work alike from here on.
+void Admission::compare_replicas(const Group* group) {
+  Provenance& own = review_.provenance;
+  if (verdict_.members[self_].is_in_line) own.work = verdict_.best_work;
+  const bool all_agree = std::ranges::all_of(verdict_.members, &MemberVerdict::is_in_line);
+  own.saw_apart = !all_agree || std::ranges::any_of(members_, &Provenance::saw_apart);
+  group_for_state_.reset();
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    const bool can_give = members_[i].brings_state && verdict_.members[i].gives_state;
+    if (can_give && !all_agree && group != nullptr) group_for_state_ = *group;
+  }
+}
+
+void Admission::note_warnings(const Group* group) {
+  const std::string& ours = members_[self_].optimizer_settings;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    const MemberVerdict& verdict = verdict_.members[i];
+    const std::string& theirs = members_[i].optimizer_settings;
+    const bool same_step = verdict.missed == 0 && verdict_.members[self_].missed == 0;
+    const bool differs = same_step && !ours.empty() && !theirs.empty() && theirs != ours;
+    if (!differs && !verdict.outlier) continue;
+    const bool is_self = group == nullptr || i == self_;
+    const std::string peer = is_self ? "This peer" : "Peer " + group->members[i].id.brief();
+    if (verdict.outlier) review_.warnings.push_back(outlier_warning(peer, *verdict.outlier));
+    if (differs) review_.warnings.push_back(settings_warning(peer, theirs, ours));
+  }
+}
+
+void Admission::round_ended(const RoundReport& report) {
+  // The members of a round that lost somebody may not all come to another one.
+  if (report.view.count() != members_.size()) group_for_state_.reset();
+  const auto mean = std::ranges::find_if(report.chunks, &ChunkReport::averaged);
+  // Further rounds mix the same peers again.
+  const bool meets_others = rounds_++ < rules_.grid_dimensions;
+  if (mean == report.chunks.end()) return;
+  if (meets_others) contributors_ *= static_cast<double>(mean->contributors.count());
+  review_.provenance.weight = mean->mean_weight;
+  review_.provenance.is_mean = true;
+  become_mean(report);
+}
+
+// A mean is judged by the largest of its parts, and has the lineage of the best one.
+void Admission::become_mean(const RoundReport& report) {
+  Provenance& own = review_.provenance;
+  const bool is_state = rules_.what == Averaged::state;
+  if (is_state) own.work = work_in(report);
+  if (!all_were_averaged(report)) return;
+  for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
+    if (!is_state && gauge != update_gauge) continue;
+    Magnitude& now = own.gauges[gauge].now = {};
+    for (std::size_t i = 0; i < members_.size(); ++i) {
+      const Magnitude& theirs = members_[i].gauges[gauge].now;
+      if (verdict_.members[i].factor > 0 && theirs.norm > now.norm) now = theirs;
+    }
+  }
+  if (!is_state) return;
+  const auto best = std::ranges::find(members_, verdict_.best_work, &Provenance::work);
+  if (best != members_.end() && own.sketch) own.sketch = best->sketch;
+  own.has_state = true;
+  review_.is_behind = false;
+}
+
+// A member that was lost in the middle of a round is in some chunks only: the poorest chunk counts.
+double Admission::work_in(const RoundReport& report) const {
+  double least = std::numeric_limits<double>::max();
+  for (const ChunkReport& chunk : report.chunks) {
+    double most = chunk.averaged ? 0 : review_.provenance.work;
+    for (std::size_t i = 0; i < members_.size(); ++i) {
+      const bool counts = chunk.contributors[i] && verdict_.members[i].factor > 0;
+      if (counts) most = std::max(most, members_[i].work);
+    }
+    least = std::min(least, most);
+  }
+  return least;
+}
+
+WeightedVector Admission::state_to_give(std::size_t elements) const {
+  if (submission_.state.empty()) return {std::vector<float>(elements), 0};
+  return {submission_.state, verdict_.members[self_].gives_state ? 1.0 : 0.0};
+}
+
+void Admission::state_averaged(const RoundReport& report, Values state) {
+  if (!all_were_averaged(report)) return;
+  review_.state = std::move(state);
+  review_.provenance.has_state = true;
+  review_.provenance.work = verdict_.best_work;
+  review_.is_behind = false;
+}
+
+Review Admission::review() const {
+  Review review = review_;
+  const Provenance& before = submission_.provenance;
+  const Provenance& after = review.provenance;
+  const std::optional<Excess>& outlier = verdict_.members[self_].outlier;
+  const bool has_broken_replica = outlier && outlier->gauge == movement_gauge;
+  review.is_ahead = before.has_state && !has_broken_replica &&
+                    steps_behind(after.work, before.work, after.step_work) > 0;
+  // A broken replica falls behind in work, so it cannot win when its steps look normal again.
+  if (!has_broken_replica || !review.state.empty()) review.samples = after.weight * contributors_;
+  // On a larger grid, other groups may still need the state.
+  const bool all_have_it = rules_.grid_dimensions == 1 && !review.state.empty();
+  review.needs_state = (after.saw_apart || after.brings_state) && !all_have_it;
+  return review;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,53 @@
+// Admission: takes a Trainer's submission through the rounds of one step. It tells each group about
+// the contribution, applies the group's verdict (verdict.hpp) to its weight, and keeps track of what
+// the vector has become. It does no I/O. One thread: the loop's.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "average/reviewer.hpp"
+#include "average/verdict.hpp"
+#include "base/provenance.hpp"
+#include "moshpit/peer.hpp"
+
+namespace moshpit {
+
+class Admission final : public Reviewer {
+ public:
+  // Requires: the request has a submission.
+  Admission(const StepRequest& request, double outlier_factor);
+
+  Bytes note() const override;
+  void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;
+  void round_ended(const RoundReport& report) override;
+
+  // After the last round: its group, if replicas differ there and a member brought a good state.
+  // All members then average state_to_give(), and tell state_averaged() of the result.
+  const std::optional<Group>& group_for_state() const { return group_for_state_; }
+  WeightedVector state_to_give(std::size_t elements) const;
+  void state_averaged(const RoundReport& report, Values state);
+
+  Review review() const;
+
+ private:
+  void note_warnings(const Group* group);
+  void compare_replicas(const Group* group);
+  void become_mean(const RoundReport& report);
+  double work_in(const RoundReport& report) const;
+
+  Submission submission_;
+  VerdictRules rules_;
+  Review review_;            // its provenance is that of the vector as it is now
+  double contributors_ = 1;  // about so many peers are in the vector
+  std::uint32_t rounds_ = 0;
+  // Of the latest round.
+  std::vector<Provenance> members_;
+  std::size_t self_ = 0;
+  Verdict verdict_;
+  std::optional<Group> group_for_state_;
+};
+
+}  // namespace moshpit

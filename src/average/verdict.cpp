@@ -1,0 +1,169 @@
+#include "average/verdict.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include "base/norms.hpp"
+
+namespace moshpit {
+namespace {
+
+// Replicas agree if they are closer than so many of their recent steps are long. In one group all
+// get the same bytes, and only different hardware rounds them apart. On a grid with holes each
+// group has a slightly different mean at every step.
+constexpr double rounding_apart = 0.01;
+constexpr double mixing_apart = 4;
+
+// Stale members together may pull a mean back by this part of a step.
+constexpr double greatest_setback = 0.5;
+
+// The norms of a member that is at most so many steps behind are still a good measure.
+constexpr double recent_steps = 8;
+
+// The usual norm forgets slowly, so that a peer with new data is no outlier in a run that has
+// converged.
+constexpr double usual_decay = 0.99;
+
+// Of those above 0. With an even number, the larger or the smaller of the middle two.
+Magnitude median_of(std::vector<Magnitude> all, bool larger) {
+  std::erase_if(all, [](const Magnitude& one) { return one.norm <= 0; });
+  if (all.empty()) return {};
+  std::ranges::stable_sort(all, {}, &Magnitude::norm);
+  return all[(all.size() - (larger ? 0 : 1)) / 2];
+}
+
+// The members that have just done as much are the best measure. Older norms and those of much
+// staler members may be from another phase of training, so they allow the square of the factor.
+// They also catch an update when nobody else is there, or when everybody's is broken at once.
+std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t suspect,
+                                std::size_t gauge, double step_work, double factor) {
+  const Gauge& own = members[suspect].gauges[gauge];
+  std::vector<Magnitude> current;
+  std::vector<Magnitude> older;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (i == suspect || !members[i].has_state) continue;
+    const Gauge& other = members[i].gauges[gauge];
+    const double usual = allowed_by(other.usual, own.now.scale);
+    const double allowed = std::max(usual, allowed_by(other.now, own.now.scale));
+    const bool is_current =
+        other.now.norm > 0 &&
+        steps_behind(members[i].work, members[suspect].work, step_work) <= recent_steps;
+    (is_current ? current : older).push_back({allowed});
+    if (is_current && gauge == update_gauge) older.push_back({usual});
+  }
+  const double of_group = median_of(current, true).norm;
+  double of_run = median_of(older, true).norm;
+  if (of_run == 0 && gauge == update_gauge) of_run = allowed_by(own.usual, own.now.scale);
+  // Second moments grow with the square of the gradients.
+  const double limit = gauge == estimates_gauge ? factor * factor : factor;
+  const double norm = own.now.norm;
+  if (of_group > 0 && norm > limit * of_group) return Excess{gauge, norm / of_group};
+  if (of_run > 0 && norm > limit * limit * of_run) return Excess{gauge, norm / of_run};
+  return std::nullopt;
+}
+
+void find_outliers(std::span<const Provenance> members, double factor, Verdict& verdict) {
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    std::optional<Excess>& outlier = verdict.members[i].outlier;
+    for (const std::size_t gauge : {movement_gauge, update_gauge, estimates_gauge}) {
+      if (outlier || !members[i].has_state) break;
+      outlier = excess_of(members, i, gauge, verdict.step_work, factor);
+    }
+  }
+}
+
+// A broken change says nothing against the state from which it was computed.
+bool has_sound_state(const Provenance& member, const MemberVerdict& verdict, Averaged what) {
+  if (!member.has_state) return false;
+  return !verdict.outlier || (what == Averaged::change && verdict.outlier->gauge == update_gauge);
+}
+
+void compare_states(std::span<const Provenance> members, const VerdictRules& rules,
+                    Verdict& verdict) {
+  const Provenance* best = nullptr;
+  double movement = 0;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (!has_sound_state(members[i], verdict.members[i], rules.what)) continue;
+    if (best == nullptr || members[i].work > best->work) best = &members[i];
+    movement = std::max(movement, members[i].gauges[movement_gauge].now.norm);
+  }
+  if (best == nullptr) return;
+  verdict.best_work = best->work;
+  const double tolerance = movement * (rules.grid_dimensions == 1 ? rounding_apart : mixing_apart);
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const Provenance& member = members[i];
+    MemberVerdict& one = verdict.members[i];
+    one.missed = steps_behind(member.work, best->work, verdict.step_work);
+    if (!has_sound_state(member, one, rules.what)) continue;
+    const bool agrees = !member.sketch || !best->sketch ||
+                        distance_between(*member.sketch, *best->sketch) <= tolerance;
+    one.is_in_line = agrees && one.missed == 0;
+    one.gives_state = one.is_in_line || member.work >= best->work;
+  }
+}
+
+// A slow device is always some steps behind, with little weight, and loses none of it here.
+void assign_weights(std::span<const Provenance> members, Averaged what, Verdict& verdict) {
+  const auto is_stale = [&](std::size_t i) {
+    return verdict.members[i].missed > 0 && !(what == Averaged::change && members[i].is_mean);
+  };
+  double fresh_weight = 0;
+  double setback = 0;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    MemberVerdict& one = verdict.members[i];
+    const bool is_replica = what == Averaged::state && members[i].sketch;
+    if (!members[i].has_state || one.outlier || (is_replica && !one.gives_state)) continue;
+    one.factor = 1;
+    if (is_stale(i)) setback += members[i].weight * one.missed;
+    if (!is_stale(i)) fresh_weight += members[i].weight;
+  }
+  if (fresh_weight == 0 || setback <= greatest_setback * fresh_weight) return;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (is_stale(i)) verdict.members[i].factor *= greatest_setback * fresh_weight / setback;
+  }
+}
+
+}  // namespace
+
+// Groups estimate the work of a step differently, so a step counts as missed from three quarters
+// on.
+double steps_behind(double work, double best_work, double step_work) {
+  if (work >= best_work) return 0;
+  return step_work > 0 ? std::floor((best_work - work) / step_work + 0.25) : 1;
+}
+
+Verdict verdict_on(std::span<const Provenance> members, const VerdictRules& rules) {
+  Verdict verdict;
+  verdict.members.resize(members.size());
+  for (const Provenance& member : members) {
+    verdict.step_work = std::max(verdict.step_work, member.step_work);
+  }
+  if (rules.outlier_factor > 0) find_outliers(members, rules.outlier_factor, verdict);
+  compare_states(members, rules, verdict);
+  assign_weights(members, rules.what, verdict);
+  return verdict;
+}
+
+Magnitude usual_after(std::span<const Provenance> members, const Verdict& verdict, std::size_t self,
+                      std::size_t gauge, double outlier_factor) {
+  std::vector<Magnitude> now;
+  std::vector<Magnitude> before;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (!members[i].has_state || verdict.members[i].outlier) continue;
+    now.push_back(members[i].gauges[gauge].now);
+    before.push_back(members[i].gauges[gauge].usual);
+  }
+  const Magnitude typical = median_of(now, false);
+  Magnitude usual = median_of(before, true);
+  if (usual.norm == 0) usual = members[self].gauges[gauge].usual;
+  if (typical.norm > 0) {
+    usual.norm *= usual_decay;
+    return typical.norm > usual.norm ? typical : usual;
+  }
+  // Nobody contradicts this peer. If its norms stay so large, training itself has changed.
+  const std::optional<Excess>& outlier = verdict.members[self].outlier;
+  if (outlier && outlier->gauge == gauge) usual.norm *= outlier_factor;
+  return usual;
+}
+
+}  // namespace moshpit

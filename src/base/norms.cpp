@@ -1,0 +1,83 @@
+#include "base/norms.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <numeric>
+
+#include "base/assert.hpp"
+#include "base/random.hpp"
+
+namespace moshpit {
+namespace {
+
+constexpr std::size_t lanes = Sketch().size();
+
+// Term i goes into lane i % 8. The lanes are independent, so the compiler can vectorise the loop.
+template <class Term>
+Sketch sums_by_lane(std::size_t size, Term term) {
+  Sketch sums{};
+  const std::size_t whole = size - size % lanes;
+  for (std::size_t i = 0; i < whole; i += lanes) {
+    for (std::size_t lane = 0; lane < lanes; ++lane) sums[lane] += term(i + lane);
+  }
+  for (std::size_t i = whole; i < size; ++i) sums[i - whole] += term(i);
+  return sums;
+}
+
+template <class Element>
+double root_of_squares(std::size_t size, Element element) {
+  const Sketch sums = sums_by_lane(size, [&](std::size_t i) {
+    const double value = element(i);
+    return value * value;
+  });
+  return std::sqrt(std::accumulate(sums.begin(), sums.end(), 0.0));
+}
+
+}  // namespace
+
+double norm_of(std::span<const float> values) {
+  return root_of_squares(values.size(), [&](std::size_t i) { return values[i]; });
+}
+
+double norm_of(std::span<const double> values) {
+  return root_of_squares(values.size(), [&](std::size_t i) { return values[i]; });
+}
+
+double distance_between(std::span<const float> one, std::span<const float> other) {
+  MOSHPIT_ASSERT(one.size() == other.size());
+  return root_of_squares(one.size(), [&](std::size_t i) { return double{one[i]} - other[i]; });
+}
+
+// A count sketch: each value is added to one lane with a pseudo-random factor of mean 0 and variance
+// 1. The factors of a block repeat, with another sign for each block and lane, so that they stay in
+// the cache. They are not just 1 and -1, because equal differences could then cancel exactly.
+Sketch sketch_of(std::span<const float> values) {
+  constexpr std::size_t block_size = 1024;
+  Random random(1);
+  std::array<double, block_size> factors{};
+  for (double& factor : std::span(factors).first(std::min(block_size, values.size()))) {
+    const double size = 0.7 + 0.57 * random.unit();
+    factor = random.chance(0.5) ? size : -size;
+  }
+  Sketch sketch{};
+  for (std::size_t begin = 0; begin < values.size(); begin += block_size) {
+    const auto block = values.subspan(begin, std::min(block_size, values.size() - begin));
+    const Sketch sums =
+        sums_by_lane(block.size(), [&](std::size_t i) { return factors[i] * block[i]; });
+    const std::uint64_t signs = random.next();
+    for (std::size_t lane = 0; lane < lanes; ++lane) {
+      sketch[lane] += ((signs >> lane) & 1U) == 0 ? sums[lane] : -sums[lane];
+    }
+  }
+  return sketch;
+}
+
+double distance_between(const Sketch& one, const Sketch& other) {
+  return root_of_squares(lanes, [&](std::size_t i) { return one[i] - other[i]; });
+}
+
+double allowed_by(const Magnitude& reference, double scale) {
+  return reference.norm * std::max(1.0, scale / reference.scale);
+}
+
+}  // namespace moshpit

@@ -1,0 +1,76 @@
+// Provenance: what a training peer tells its group about its contribution, and Review: what it
+// learns from the groups of a step. docs/internals/training.md explains the rules that use them.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "moshpit/values.hpp"
+
+namespace moshpit {
+
+// Random projections of a vector. The distance between two sketches estimates the distance between
+// their vectors, and equal vectors have equal sketches.
+using Sketch = std::array<double, 8>;
+
+// The norm of a vector. A healthy one grows at most in proportion to `scale`, such as the number of
+// local steps behind an update. A norm of 0 says nothing.
+struct Magnitude {
+  double norm = 0;
+  double scale = 1;
+};
+
+struct Gauge {
+  Magnitude now;
+  Magnitude usual;  // the largest typical one that the run has seen recently
+};
+
+// The indices of Provenance::gauges.
+inline constexpr std::size_t update_gauge = 0;     // the local work or the gradient
+inline constexpr std::size_t movement_gauge = 1;   // what recent steps did to a replica
+inline constexpr std::size_t estimates_gauge = 2;  // buffers and optimizer state
+
+inline constexpr std::size_t optimizer_settings_limit = 200;
+
+struct Provenance {
+  bool has_state = true;  // false: the model is none of the run's
+  double work = 0;        // the samples that the state was trained on
+  double step_work = 0;   // what a recent averaging step added to that
+  // Of the parameters, in the modes in which all peers hold the same ones.
+  std::optional<Sketch> sketch;
+  std::array<Gauge, 3> gauges{};
+  std::string optimizer_settings;  // of the latest optimizer step that all peers made
+
+  // These change from round to round within a step.
+  double weight = 0;
+  bool is_mean = false;       // an earlier round has replaced the contribution
+  bool brings_state = false;  // it can give its state to members whose replicas differ
+  bool saw_apart = false;     // it has seen such members in this step, or heard of them
+};
+
+struct Submission {
+  Provenance provenance;
+  Values state;  // only beside a change, and only if replicas were seen to differ
+};
+
+struct TrainingWarning {
+  std::string cause;  // the same for repetitions of a warning
+  std::string text;
+};
+
+struct Review {
+  // Of the state that the step leaves, before the step's own work is added.
+  Provenance provenance;
+  double samples = 0;        // about so many are in the step's mean
+  bool is_outlier = false;   // this peer's contribution was left out as broken
+  bool is_ahead = false;     // the mean is of older states than this peer's, which is to stay
+  bool is_behind = false;    // a member had a better state, and this peer has not got it
+  bool needs_state = false;  // replicas differ, so the next submission is to bring the state
+  Values state;              // the group's state, if it was averaged beside a change
+  std::vector<TrainingWarning> warnings;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,77 @@
+#include "wire/provenance_messages.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include "provenance.pb.h"
+#include "wire/common.hpp"
+
+namespace moshpit {
+namespace {
+
+constexpr int numbers_of_a_gauge = 4;
+
+bool is_amount(double number) { return number >= 0 && std::isfinite(number); }
+
+bool is_well_formed(const wire::Provenance& message) {
+  const auto is_finite = [](double number) { return std::isfinite(number); };
+  const auto gauges = static_cast<int>(Provenance().gauges.size());
+  return is_amount(message.work()) && is_amount(message.step_work()) &&
+         is_amount(message.weight()) && message.gauges_size() == gauges * numbers_of_a_gauge &&
+         std::ranges::all_of(message.gauges(), is_amount) &&
+         (message.sketch().empty() || message.sketch_size() == static_cast<int>(Sketch().size())) &&
+         std::ranges::all_of(message.sketch(), is_finite);
+}
+
+}  // namespace
+
+Bytes encode(const Provenance& provenance) {
+  wire::Provenance message;
+  message.set_has_state(provenance.has_state);
+  message.set_work(provenance.work);
+  message.set_step_work(provenance.step_work);
+  if (provenance.sketch) {
+    message.mutable_sketch()->Add(provenance.sketch->begin(), provenance.sketch->end());
+  }
+  for (const Gauge& gauge : provenance.gauges) {
+    for (const Magnitude& magnitude : {gauge.now, gauge.usual}) {
+      message.add_gauges(magnitude.norm);
+      message.add_gauges(magnitude.scale);
+    }
+  }
+  message.set_optimizer_settings(provenance.optimizer_settings.substr(0, optimizer_settings_limit));
+  message.set_weight(provenance.weight);
+  message.set_is_mean(provenance.is_mean);
+  message.set_brings_state(provenance.brings_state);
+  message.set_saw_apart(provenance.saw_apart);
+  return serialise(message);
+}
+
+std::optional<Provenance> decode_provenance(ByteView bytes) {
+  wire::Provenance message;
+  if (!parse(message, bytes) || !is_well_formed(message)) return std::nullopt;
+  Provenance provenance;
+  provenance.has_state = message.has_state();
+  provenance.work = message.work();
+  provenance.step_work = message.step_work();
+  if (!message.sketch().empty()) {
+    std::ranges::copy(message.sketch(), provenance.sketch.emplace().begin());
+  }
+  int next = 0;
+  for (Gauge& gauge : provenance.gauges) {
+    gauge.now = {message.gauges(next), message.gauges(next + 1)};
+    gauge.usual = {message.gauges(next + 2), message.gauges(next + 3)};
+    if (gauge.now.scale == 0 || gauge.usual.scale == 0) return std::nullopt;
+    next += numbers_of_a_gauge;
+  }
+  provenance.optimizer_settings = message.optimizer_settings();
+  std::ranges::replace_if(
+      provenance.optimizer_settings, [](char c) { return c < ' ' || c > '~'; }, '?');
+  provenance.weight = message.weight();
+  provenance.is_mean = message.is_mean();
+  provenance.brings_state = message.brings_state();
+  provenance.saw_apart = message.saw_apart();
+  return provenance;
+}
+
+}  // namespace moshpit
