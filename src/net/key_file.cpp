@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "net/keep_from_children.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -111,6 +113,7 @@ Result<KeyFile> KeyFile::open(const fs::path& path, KeyUse use,
   }
   if (descriptor < 0) return system_error("open", path);
   KeyFile file(descriptor);
+  if (use == KeyUse::peer) keep_from_children(descriptor);
   std::optional<Error> problem = objection(descriptor, path);
   if (!problem && use == KeyUse::peer) problem = lock(descriptor, path);
   if (problem) return *std::move(problem);

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "loop/waiting.hpp"
-#include "net/close_on_exec.hpp"
+#include "net/keep_from_children.hpp"
 #include "net/tls_stream.hpp"
 
 namespace moshpit {
@@ -101,7 +101,7 @@ Task<Result<void>> connect(Loop& loop, tcp::socket& socket, tcp::endpoint endpoi
   std::error_code unusable;
   socket.open(endpoint.protocol(), unusable);
   if (unusable) co_return Error(ErrorCode::unreachable, unusable.message());
-  close_on_exec(socket);
+  keep_from_children(socket.native_handle());
   Waiting<std::error_code> connected(loop, deadline);
   socket.async_connect(endpoint, Fulfilment(connected));
   const auto problem = co_await connected;

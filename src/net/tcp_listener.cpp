@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 
 #include "loop/waiting.hpp"
-#include "net/close_on_exec.hpp"
+#include "net/keep_from_children.hpp"
 #include "net/listen_address.hpp"
 
 namespace moshpit {
@@ -99,7 +99,7 @@ Result<tcp::acceptor> listen_at(asio::io_context& context, const Address& addres
   }
   tcp::acceptor acceptor(context);
   if (!problem) open(acceptor, endpoint, problem);
-  if (!problem) close_on_exec(acceptor);
+  if (!problem) keep_from_children(acceptor.native_handle());
   // A restarted peer gets its port back although old connections linger in the system.
   if (!problem) acceptor.set_option(tcp::acceptor::reuse_address(true), problem);
   if (!problem && endpoint.address().is_v6() && endpoint.address().is_unspecified()) {
@@ -143,7 +143,7 @@ bool TcpListener::take_connection() {
   std::error_code problem;
   tcp::socket socket(acceptor_.get_executor());
   acceptor_.accept(socket, problem);
-  if (!problem) close_on_exec(socket);
+  if (!problem) keep_from_children(socket.native_handle());
   if (!problem) welcome(std::move(socket));
   return !problem || problem == asio::error::would_block ||
          problem == asio::error::connection_aborted;
