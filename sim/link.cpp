@@ -29,6 +29,8 @@ Task<std::optional<Bytes>> SimLink::receive() {
 
 std::size_t SimLink::backlog() const { return network_ ? network_->backlog(end_) : 0; }
 
+bool SimLink::is_acknowledged() { return network_ && network_->is_acknowledged(end_); }
+
 Task<bool> SimLink::drained(std::size_t bytes, Time deadline) {
   while (!ended_ && backlog() > bytes) {
     auto in_time = co_await backlog_fell_.wait_until(deadline);

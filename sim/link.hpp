@@ -26,6 +26,7 @@ class SimLink final : public Link {
   void send(Frame frame, Priority priority) override;
   Task<std::optional<Bytes>> receive() override;
   std::size_t backlog() const override;
+  bool is_acknowledged() override;
   Task<bool> drained(std::size_t bytes, Time deadline) override;
 
   // For the network.

@@ -46,6 +46,7 @@ class Network {
   std::unique_ptr<SimLink> dial(Computer& from, const Address& to, std::optional<PeerId> expected);
   void send(LinkEnd end, Bytes frame, Priority priority);
   std::size_t backlog(LinkEnd end) const;
+  bool is_acknowledged(LinkEnd end) const;
   void consumed(LinkEnd end, std::size_t bytes);
   void forget_link(LinkEnd end);  // closes, too
 

@@ -75,6 +75,13 @@ void Network::send(LinkEnd end, Bytes frame, Priority priority) {
 
 std::size_t Network::backlog(LinkEnd end) const { return end->backlog; }
 
+// The system of a frozen computer goes on acknowledging.
+bool Network::is_acknowledged(LinkEnd end) const {
+  const Computer& own = *end->computer;
+  const Computer& other = *end.other()->computer;
+  return other.alive() && !is_cut(own, other) && !is_cut(other, own);
+}
+
 // Acknowledgements are free and take the shortest latency, unless their way is cut.
 void Network::consumed(LinkEnd end, std::size_t bytes) {
   if (!end->open || bytes == 0) return;  // an empty frame takes no room in the window

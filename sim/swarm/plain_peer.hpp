@@ -43,7 +43,7 @@ class PlainPeer final : public RoundObserver {
 
   std::uint64_t steps_begun() const { return joined_ ? participant_.averager().steps_begun() : 0; }
   // Of the step under way, or of the coming one. Requires: has_joined().
-  const Grid& grid() const { return participant_.averager().grid(); }
+  const Grid& grid() const { return participant_.averager().agreed_grid(); }
 
   void round_begins(RoundTime, const WeightedVector&) override {}
   void round_ended(const RoundReport& report, const WeightedVector& vector) override;

@@ -136,6 +136,10 @@ class Sentence {
     return fmt::format("the grid {} from step {} on, with places for {} peers", shape.grid.text(),
                        shape.first_step, shape.roster.size());
   }
+  std::string operator()(const RollEntry& entry) const {
+    if (entry.members.empty()) return "I have more links than one group has places";
+    return fmt::format("my neighbours and I are {} peers", entry.members.size());
+  }
   std::string operator()(const Whereabouts& whereabouts) const {
     return whereabouts.addresses.empty() ? "nobody can dial me"
                                          : "dial me at " + whereabouts.addresses.front().text();

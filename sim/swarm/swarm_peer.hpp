@@ -66,7 +66,7 @@ class SwarmPeer final : public RoundObserver {
   bool resting() const { return resting_; }  // no step is under way, and none will be
 
   const std::vector<float>& values() const { return own_; }  // before or after all local steps
-  const Grid& grid() const { return participant_.averager().grid(); }
+  const Grid& grid() const { return participant_.averager().agreed_grid(); }
   // Rounds in which it was averaged with somebody.
   std::uint64_t rounds_averaged() const { return rounds_averaged_; }
   Participant& participant() { return participant_; }  // to look at

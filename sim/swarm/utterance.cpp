@@ -34,6 +34,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::dial_back:
       return or_unreadable(decode_dial_back_question(payload));
     case Protocol::reduce:
+    case Protocol::census:
       break;
   }
   return Unreadable{};
@@ -61,6 +62,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::dial_back:
       return or_unreadable(decode_dial_back_answer(payload));
     case Protocol::reduce:
+    case Protocol::census:
       break;
   }
   return Unreadable{};
@@ -77,6 +79,8 @@ Utterance read_message(Protocol protocol, ByteView payload) {
       return or_unreadable(decode_chunk(payload));
     case Protocol::shape:
       return or_unreadable(decode_shape_note(payload));
+    case Protocol::census:
+      return or_unreadable(decode_roll_entry(payload));
     case Protocol::train:
     case Protocol::dial_back:
       break;
@@ -117,6 +121,7 @@ constexpr std::string_view kinds[] = {"unreadable",
                                       "whereabouts",
                                       "dial back",
                                       "dialled back",
+                                      "census",
                                       ""};
 static_assert(std::size(kinds) == std::variant_size_v<Utterance>);
 

@@ -37,7 +37,7 @@ using Utterance =
                  Withdrawal, Redirection, Declined, StepBegun, ChunkView, PlanQuestion,
                  OffersQuestion, ManifestQuestion, PieceQuestion, PlanAnswer, StateOffers,
                  StateManifest, StatePiece, ShapeNote, ShapeQuestion, Shape, Whereabouts,
-                 DialBackQuestion, DialBackAnswer, ReduceNote>;
+                 DialBackQuestion, DialBackAnswer, RollEntry, ReduceNote>;
 
 // `asked`: the protocol of the question, should the frame be an answer, which does not say it. A
 // chunk's values stay in the frame.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <fmt/format.h>
-#include <limits>
 #include <utility>
 
 #include "average/outcome.hpp"
@@ -15,8 +14,6 @@
 
 namespace moshpit {
 namespace {
-
-using namespace std::chrono_literals;
 
 StepOutcome outcome_of(StepReport report, WeightedVector vector) {
   const ChunkLayout layout(vector.values.size());
@@ -30,11 +27,6 @@ StepOutcome outcome_of(StepReport report, WeightedVector vector) {
   return outcome;
 }
 
-// Whoever has its place by its digits or by a roster has it whoever else is there.
-constexpr std::uint32_t everybody = std::numeric_limits<std::uint32_t>::max();
-// A place that a person named is left by nobody before the first step.
-constexpr Duration until_the_run_begins = 24h;
-
 }  // namespace
 
 Averager::Averager(Network& network, Directory& directory, AveragerOptions options)
@@ -42,7 +34,7 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
       directory_(directory),
       surveyor_(network, directory, options.run, options.grid, options.largest_group,
                 [this] { return newest_step(); }),
-      shape_(surveyor_.at(0)),
+      choice_(surveyor_.at(0), options.largest_group),
       key_(GridKey::at_place(options.grid, 0)),
       claims_(network, directory, options.run, options.grid),
       matchmaking_(network, options.run),
@@ -57,47 +49,22 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
   patience_.expect_holes(options.largest_group > 0);
 }
 
-void Averager::take_place(std::optional<std::uint64_t> place) {
-  claimed_ = coming_shape();
-  if (place && *place < claimed_->grid.places()) {
-    const RoundTime time{clock_ + 1, 0};
-    const Duration calm = newcomer_ ? until_the_run_begins : patience_for_hosts(time);
-    const GridKey key = GridKey::at_place(claimed_->grid, *place);
-    claims_.keep(time, claimed_->grid, key, ClaimBoard::Stay{everybody, calm, std::nullopt});
-  } else {
-    claims_.claim_for(clock_ + 1, claimed_->grid);
-  }
-}
-
-bool Averager::give_up_place() {
-  if (!newcomer_ || under_way_ || !claimed_) return false;
-  claimed_ = nullptr;
-  claims_.give_up_claim();
-  return true;
-}
-
-Task<bool> Averager::placed(Time deadline) {
-  const bool settled = co_await claims_.settled().wait_until(deadline);
-  co_return settled;
-}
-
 Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
   reviewer_ = reviewer;
   if (request.unhurried) patience_.works_for(Duration{0});  // nobody trains between such steps
-  begin_step(request.step);
+  begin_step(request);
   Travel& travel = travel_of(request.what);
   WeightedVector vector = prepare(request, travel);
   StepReport report{clock_, {}, Duration{0}};
   std::vector<Values> kept;
-  rounds_ = request.rounds > 0 ? request.rounds : shape_->grid.dimensions();
-  for (std::uint32_t i = 0; i < rounds_; ++i) {
+  for (std::uint32_t i = 0; i < choice_.rounds(); ++i) {
     const RoundTime time{clock_, i};
     auto round_report = co_await round(time, vector);
     report.rounds.push_back(std::move(round_report));
     if (request.keep_each_round) kept.push_back(vector.values);
   }
-  const Time schedule_ends = step_began_ + patience_.until_end_of(rounds_ - 1);
-  const bool hold = request.unhurried && saw_hole_ && anybody_there();
+  const Time schedule_ends = step_began_ + patience_.until_end_of(choice_.rounds() - 1);
+  const bool hold = request.unhurried && choice_.saw_hole() && anybody_there();
   if (hold) co_await matchmaking_.await_newer_step(clock_, schedule_ends);
   co_await sit_out_an_outage();
   end_step();
@@ -138,7 +105,7 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
   const std::size_t elements = request.values.size();
   vector_bytes_ = encoded_size(travel.codec, elements);
   // On a grid of one dimension all others were in the group that this peer comes from, if any.
-  const bool one_group = encounters_.peers() && shape_->grid.dimensions() == 1;
+  const bool one_group = encounters_.peers() && key_grid().dimensions() == 1;
   patience_.step_begins(vector_bytes_,
                         one_group ? Duration::max() : step_began_ - last_round_began_);
   WeightedVector vector(std::move(request.values), request.weight);
@@ -146,76 +113,25 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
   return vector;
 }
 
-void Averager::begin_step(std::uint64_t at_least) {
+void Averager::begin_step(const StepRequest& request) {
   MOSHPIT_ASSERT(!under_way_);
   under_way_ = true;
-  saw_hole_ = false;
   waited_ = Duration{0};
   encounters_.step_begins();
-  clock_ = coming_step(at_least);
+  clock_ = coming_step(request.step);
   step_began_ = network_.loop().now();
   matchmaking_.step_begins(clock_);
   surveyor_.step_begins();
-  take_standpoint();
-}
-
-// The claim was made for the coming step as it was known then; the run may have gone on to another
-// shape meanwhile.
-void Averager::take_standpoint() {
-  const auto before = std::exchange(shape_, surveyor_.at(clock_));
-  if (shape_ != before) patience_.expect_holes(has_holes(*shape_));
-  const bool claimed = std::exchange(claimed_, nullptr) == shape_;
-  // The claim of a newcomer may lie with those who were closest to it as far as it knew then.
-  const bool lost = std::exchange(newcomer_, false) && !claims_.is_placed();
-  const RoundTime time{clock_, 0};
-  if (claimed && !lost && claims_.stands_for(time)) return;
-  claims_.release();
-  if (!claimed) refuge_.reset();
-  stand(time, claimed ? claims_.key() : place_on(*shape_));
-}
-
-// Whoever left after the peers of the shape were counted is on its roster.
-bool Averager::has_holes(const Shape& shape) const {
-  const bool left_since = lost_at_ && *lost_at_ + ShapeBook::notice >= shape.first_step;
-  return left_since || shape.roster.size() < shape.grid.places();
-}
-
-// The peer stays under the key that it came to, but goes on where it could find no group.
-void Averager::stand(RoundTime time, const GridKey& key) {
-  ClaimBoard::Stay stay{everybody, patience_for_hosts(time), refuge_};
-  if (time.round == 0 && time.step > clock_) stay.room = room();
-  claims_.keep(time, shape_->grid, key, std::move(stay));
-}
-
-// How long to wait there for somebody who accepts connections. The round before the next step's
-// first one is the last one of this step.
-Duration Averager::patience_for_hosts(RoundTime time) const {
-  const bool after_a_round = rounds_ > 0 && time > RoundTime{clock_, 0};
-  const std::uint32_t before = time.round > 0 ? time.round - 1 : rounds_ - 1;
-  const bool may_be_full = after_a_round && !saw_hole_;
-  const Duration others_stand = may_be_full ? patience_left(before) : patience_.share();
-  return patience_.for_hosts(others_stand, network_.usual_round_trip());
-}
-
-// Where groups have guests, those who are too many in a cell would be too many in any.
-std::uint32_t Averager::room() const {
-  const std::uint32_t side = shape_->grid.side();
-  return patience_.expects_guests() ? most_in_group(side) : side;
-}
-
-GridKey Averager::place_on(const Shape& shape) {
-  const auto place = shape.place_of(network_.id());
-  if (place) return GridKey::at_place(shape.grid, *place);
-  return GridKey::at_random(shape.grid, network_.loop().random());
+  take_standpoint(request.rounds);
 }
 
 void Averager::end_step() {
   under_way_ = false;
-  patience_.saw_step(saw_hole_);
+  patience_.saw_step(choice_.saw_hole());
   // By then the first round is over for everybody, and who was in it is written down.
   const Duration settled = patience_.until_end_of(0) + patience_.share();
   const Duration since = network_.loop().now() - step_began_;
-  encounters_.step_ended(shape_->grid, rounds_, since);
+  encounters_.step_ended(key_grid(), choice_.rounds(), since);
   surveyor_.step_ended(clock_, std::max(settled - since, patience_.share()), peers_there());
 }
 
@@ -224,18 +140,6 @@ void Averager::end_step() {
 double Averager::peers_there() const {
   const auto met = encounters_.peers();
   return met ? *met : static_cast<double>(directory_.estimated_peers());
-}
-
-// Only while a place is claimed for the coming step: a step under way takes one when it ends.
-void Averager::move_to_coming_shape() {
-  if (claimed_ && claimed_ != coming_shape()) claim_on_coming_shape();
-}
-
-void Averager::claim_on_coming_shape() {
-  claimed_ = coming_shape();
-  if (claimed_ == shape_) return stand(RoundTime{clock_ + 1, 0}, key_);
-  refuge_.reset();  // it is a key of the grid before
-  take_place(claimed_->place_of(network_.id()));
 }
 
 Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
@@ -247,10 +151,10 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   key_ = claims_.key();
   std::string key = key_.text();
   move_on(time, group);
-  if (reviewer_) reviewer_->group_formed(group ? &*group : nullptr, shape_->grid, vector);
+  if (reviewer_) reviewer_->group_formed(group ? &*group : nullptr, choice_.grid(), vector);
   auto report = co_await reduce(std::move(group), vector);
   report.time = time;
-  report.grid = shape_->grid;
+  report.grid = choice_.grid();
   report.group = std::move(key);
   report.matching = matching;
   if (reviewer_) reviewer_->round_ended(report);
@@ -342,7 +246,8 @@ Search Averager::search_for(RoundTime time) {
   Search search;
   search.key = presence_->key();
   search.time = time;
-  search.group_size = shape_->grid.side();
+  search.group_size = key_grid().side();
+  search.everybody = choice_.everybody();
   search.oldest_digit = claims_.key().oldest_digit();
   search.guests_expected = patience_.expects_guests();
   search.content = content_;
@@ -412,7 +317,7 @@ void Averager::move_on(RoundTime time, const std::optional<Group>& group) {
   presence_.reset();
   key_ = group ? key_.advanced(group->digits[group->self])
                : key_.stayed_alone(network_.loop().random());
-  if (time.round + 1 < rounds_) {
+  if (time.round + 1 < choice_.rounds()) {
     stand(RoundTime{time.step, time.round + 1}, key_);
   } else {
     claim_on_coming_shape();
@@ -443,11 +348,11 @@ bool Averager::guests_are_there(RoundTime time) const {
     came_from_elsewhere = came_from_elsewhere || kind == ClaimKind::newcomer;
   }
   const bool left_another_key = time.round > 0 && came_from_elsewhere;
-  return !all_accept && (left_another_key || peers > shape_->grid.side());
+  return !all_accept && (left_another_key || peers > key_grid().side());
 }
 
 void Averager::note_group(RoundTime time, const std::optional<Group>& group) {
-  saw_hole_ = saw_hole_ || !group || group->size() != shape_->grid.side();
+  choice_.saw_group(group ? group->size() : 1);
   if (claims_.is_guest() || guests_are_there(time)) patience_.saw_guests();
   if (group) encounters_.met(network_.loop().now(), *group);
   if (time.round > 0) return;
@@ -459,35 +364,25 @@ void Averager::note_group(RoundTime time, const std::optional<Group>& group) {
   surveyor_.first_round(time.step, group ? &*group : nullptr);
 }
 
-// Where the run has counted its peers, whoever only looked is not among them.
 void Averager::note_lost(const PeerId& peer, LinkEnd end) {
   if (end == LinkEnd::left) encounters_.left(peer);
-  if (!shape_->roster.empty() && !shape_->place_of(peer)) return;
-  lost_at_ = clock_;
-  patience_.expect_holes(true);
+  if (choice_.lost(peer, clock_)) patience_.expect_holes(true);
 }
 
 // The step under way goes on as the one that it is.
 void Averager::learn_clock(std::uint64_t step) {
   if (!under_way_) clock_ = std::max(clock_, step);
-  const bool comes_late = newcomer_ && step > 0;
+  const bool comes_late = choice_.is_newcomer() && step > 0;
   if (comes_late) patience_.expect_holes(true);
   if (comes_late && anybody_there()) patience_.expect_long_rounds();
   matchmaking_.learn_clock(std::max(clock_, step));
 }
 
 bool Averager::leave_out(std::uint64_t step) {
-  if (under_way_ || newcomer_ || step <= clock_) return false;
+  if (under_way_ || choice_.is_newcomer() || step <= clock_) return false;
   clock_ = step;
   claim_on_coming_shape();
   return true;
-}
-
-std::string Averager::place() const {
-  if (newcomer_ && !is_placed()) return "";
-  // In its last round a step still has its own grid, and the claim may be on the next one.
-  const bool claims_the_next = under_way_ && claimed_;
-  return (claims_the_next ? key_ : claims_.key()).text();
 }
 
 std::string Averager::explain() const {

@@ -1,6 +1,6 @@
 // Averager: this peer's averaging steps. A step is d rounds; a round is: stand under the grid key,
 // find a group, take the digit for the next key, average (the paper's algorithm 1). The grid is
-// that which is in force at the step (surveyor.hpp). One thread: the loop's. One step at a time.
+// chosen for each step (grid_choice.hpp). One thread: the loop's. One step at a time.
 //
 // The next key is known as soon as a group stands, so a peer stands under it while it still
 // averages: when the next round begins, everybody knows whom to expect.
@@ -20,6 +20,7 @@
 
 #include "average/claims.hpp"
 #include "average/encounters.hpp"
+#include "average/grid_choice.hpp"
 #include "average/patience.hpp"
 #include "average/presence.hpp"
 #include "average/reviewer.hpp"
@@ -65,7 +66,7 @@ class Averager {
   void take_place(std::optional<std::uint64_t> place);
   // A newcomer that is not ready yet lets nobody wait for it. False if it has claimed no place.
   bool give_up_place();
-  bool is_without_place() const { return newcomer_ && !claimed_; }
+  bool is_without_place() const { return choice_.is_newcomer() && !choice_.claimed(); }
   // Until the place is held. False if the deadline came first; the claim goes on.
   Task<bool> placed(Time deadline);
   // Whether it is held at this moment: nobody contests it any more.
@@ -111,6 +112,8 @@ class Averager {
 
   // About how many take part, this one included: by its latest step, if it met anybody there.
   double peers_there() const;
+  // Whether the run is small enough to know that nobody in reach has a link to the peer.
+  bool is_gone(const PeerId& peer) const { return surveyor_.is_gone(peer); }
 
   // The grids that count from now on: for newcomers.
   std::vector<Shape> shapes() const { return surveyor_.known(); }
@@ -118,8 +121,12 @@ class Averager {
   void learn_shapes(const std::vector<Shape>& shapes) { surveyor_.learn(shapes); }
   // The grid of the step under way, or else of the coming one: who only watches begins none, and
   // hears where the others are.
-  const Grid& grid() const {
-    return under_way_ ? shape_->grid : surveyor_.at(coming_step(0))->grid;
+  Grid grid() const {
+    return under_way_ ? choice_.grid() : choice_.grid_for(surveyor_.outlook(coming_step(0)));
+  }
+  // The grid that all peers agree on, also while they are few enough to form one group instead.
+  const Grid& agreed_grid() const {
+    return surveyor_.at(under_way_ ? clock_ : coming_step(0))->grid;
   }
 
   void observe(RoundObserver& observer) { observer_ = &observer; }
@@ -141,15 +148,15 @@ class Averager {
     Debt debt;
   };
 
-  void begin_step(std::uint64_t at_least);
+  void begin_step(const StepRequest& request);
   Travel& travel_of(Averaged what);
   WeightedVector prepare(StepRequest& request, Travel& travel);
-  void take_standpoint();
+  void take_standpoint(std::uint32_t rounds);
   void end_step();
   void move_to_coming_shape();
   void claim_on_coming_shape();
-  GridKey place_on(const Shape& shape);
-  bool has_holes(const Shape& shape) const;
+  void claim(std::optional<std::uint64_t> place);
+  GridKey first_key();
   void note_lost(const PeerId& peer, LinkEnd end);
   Task<RoundReport> round(RoundTime time, WeightedVector& vector);
   Task<RoundReport> reduce(std::optional<Group> group, WeightedVector& vector);
@@ -172,17 +179,18 @@ class Averager {
   bool accepts() const { return !network_.self().addresses.empty(); }  // connections
   void move_on(RoundTime time, const std::optional<Group>& group);
   void note_group(RoundTime time, const std::optional<Group>& group);
-  ShapeBook::Known coming_shape() const { return surveyor_.at(clock_ + 1); }
+  ShapeBook::Known coming_shape() const { return choice_.shape_for(surveyor_.outlook(clock_ + 1)); }
+  // Gives the keys and the group size of the step under way, or of the last one.
+  const Grid& key_grid() const { return choice_.shape()->grid; }
   Task<> sit_out_an_outage();
 
   Network& network_;
   Directory& directory_;
   Surveyor surveyor_;
-  ShapeBook::Known shape_;  // of the step under way, or of the last one
+  GridChoice choice_;
   GridKey key_;
   ClaimBoard claims_;
   std::optional<GridKey> refuge_;  // see ClaimBoard::Stay
-  ShapeBook::Known claimed_;       // the shape on which a place is claimed, while one is
   Matchmaking matchmaking_;
   AllReduce all_reduce_;
   Travel states_;
@@ -199,12 +207,8 @@ class Averager {
   Time host_until_{};        // waits so long for somebody who accepts connections
   bool under_way_ = false;
   Encounters encounters_;
-  std::optional<std::uint64_t> lost_at_;  // the step when somebody was lost last
-  std::uint32_t rounds_ = 0;              // of the step under way
-  bool saw_hole_ = false;                 // in the step under way
-  bool apart_in_vain_ = false;            // in the last round (Search::apart), it found no group
-  bool newcomer_ = true;                  // until its first step
-  std::unique_ptr<Presence> presence_;    // while this peer looks for its group
+  bool apart_in_vain_ = false;          // in the last round (Search::apart), it found no group
+  std::unique_ptr<Presence> presence_;  // while this peer looks for its group
 };
 
 }  // namespace moshpit

@@ -33,6 +33,10 @@ Surveyor::Surveyor(Network& network, Directory& directory, RunId run, Grid first
       book_(first, largest_group),
       roll_(network, directory, run),
       newest_step_(std::move(newest_step)),
+      census_(network, group_capacity(first, largest_group),
+              [this] {
+                if (changed_) changed_();
+              }),
       tasks_(network.loop()) {
   network_.serve(Protocol::shape, *this);
 }
@@ -56,6 +60,8 @@ void Surveyor::step_begins() {
   step_interval_ = now - step_began_.value_or(now);
   step_began_ = now;
   if (book_.follows()) spread();
+  // Only here would a wrong count send this peer to another key than the others.
+  if (at(newest_step_())->grid.dimensions() > 1) census_.repeat();
 }
 
 void Surveyor::first_round(std::uint64_t step, const Group* group) {

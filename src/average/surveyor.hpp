@@ -4,7 +4,7 @@
 // somebody that knows an older shape tells it. shape_book.hpp decides; roll.hpp counts
 // (docs/internals/matchmaking.md). One thread: the loop's.
 //
-// On a grid that stands it does nothing.
+// On a fixed grid it only takes the census (census.hpp).
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "average/census_taker.hpp"
+#include "average/grid_choice.hpp"
 #include "average/roll.hpp"
 #include "average/shape_book.hpp"
 #include "directory/directory.hpp"
@@ -41,6 +43,10 @@ class Surveyor final : public Service {
   void when_lost(std::function<void(const PeerId&, LinkEnd)> lost) { lost_ = std::move(lost); }
 
   ShapeBook::Known at(std::uint64_t step) const { return book_.at(step); }
+  Outlook outlook(std::uint64_t step) const { return {book_.at(step), census_.peers()}; }
+  // Set once outlook() knows whether the live peers fit into one group.
+  Event& informed() { return census_.informed(); }
+  bool is_gone(const PeerId& peer) const { return census_.is_gone(peer); }
   std::vector<Shape> known() const { return book_.all(); }
   // From the member that let this peer in.
   void learn(const std::vector<Shape>& shapes);
@@ -77,6 +83,7 @@ class Surveyor final : public Service {
   std::function<void()> changed_;
   std::function<void(const PeerId&, LinkEnd)> lost_;
   std::map<ShapeNote, std::vector<PeerId>> tellers_;  // of shapes that are being fetched
+  CensusTaker census_;
   TaskGroup tasks_;
 };
 

@@ -273,7 +273,8 @@ Time Matchmaker::patience_ends() const {
 
 // Whoever announced itself comes, unless it cannot be reached or is in another group.
 bool Matchmaker::nobody_missing() const {
-  if (!informed_ || !grace_over_) return false;
+  const bool has_everybody = search_.everybody > 0 && followers_.size() + 1 >= search_.everybody;
+  if (!has_everybody && (!informed_ || !grace_over_)) return false;
   return std::ranges::none_of(candidates_.all(),
                               [this](const auto& entry) { return is_missing(entry.second); });
 }

@@ -1,6 +1,7 @@
 // Search: what a peer looks for in one round.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -43,6 +44,9 @@ struct Search {
   // counted from the call.
   Duration longest{0};
   Bytes note{};  // for Group::notes
+  // The live peers of the run if all of them share this key, otherwise 0. A group of so many does
+  // not wait for unknown peers.
+  std::size_t everybody = 0;
 };
 
 }  // namespace moshpit

@@ -69,6 +69,7 @@ class Conversation {
   // Why the other side did not let this one in, if it did not.
   const std::optional<RefusalReason>& refused_us() const { return refused_us_; }
   bool fell_silent() const { return fell_silent_; }
+  bool is_acknowledged() { return link_->is_acknowledged(); }
 
   void ask(std::uint8_t protocol, Bytes question, Fulfilment<Result<Bytes>> answer);
   void tell(std::uint8_t protocol, Frame message, Priority priority);

@@ -112,6 +112,7 @@ std::optional<Contact> Network::contact_of(const PeerId& peer) const {
 
 std::vector<Contact> Network::connected_peers() const { return state_->connected_peers(); }
 bool Network::is_observer(const PeerId& peer) const {
+  if (peer == id()) return state_->is_observer();
   const Conversation* conversation = state_->standing(peer);
   return conversation && conversation->theirs().observer;
 }

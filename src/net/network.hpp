@@ -37,6 +37,7 @@ enum class Protocol : std::uint8_t {
   train = 4,
   shape = 5,
   dial_back = 6,
+  census = 7,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or
@@ -52,6 +53,9 @@ class Service {
   // A one-way message. Called from the loop; must not block. Messages of one priority come in the
   // order in which they were sent, except when one link replaces another.
   virtual void hear(const PeerId& from, Bytes message) = 0;
+
+  // A link to this peer opened, perhaps in place of another one. Called from the loop.
+  virtual void connected(const PeerId& /*peer*/) {}
 
   // The last link to this peer closed. Called from the loop.
   virtual void disconnected(const PeerId& peer, LinkEnd end) = 0;
@@ -130,7 +134,8 @@ class Network {
   // Since when there is no link to anybody, although somebody did not take leave: this peer is cut
   // off, or the others are dead. Nothing if it has links, or all have left.
   std::optional<Time> cut_off_since() const;
-  // The last link fell silent: where somebody closed it, the line was still there.
+  // The last link fell silent, and so did the machine at its other end. If that machine closed the
+  // link, or acknowledged what was sent to a frozen process, this peer's own network works.
   bool seems_without_line() const;
   // Of a peer that lives, as others have it: whether there is no way to it from here. One that was
   // dialled in vain is dialled once more when it is asked about: it may have been dead then.
@@ -140,7 +145,7 @@ class Network {
   // What the peer says of itself, on the link that stands; nothing without one.
   std::optional<Contact> contact_of(const PeerId& peer) const;
   std::vector<Contact> connected_peers() const;
-  // Whether the peer has a link and only watches the run.
+  // Whether the peer only watches the run. False for another peer without a link.
   bool is_observer(const PeerId& peer) const;
   // The house from which the peer's link comes (listen_address.hpp); empty without one.
   std::string source_of(const PeerId& peer) const;

@@ -155,6 +155,7 @@ void Network::State::greeted(Conversation& with) {
   dialled_in_vain_.erase(peer);
   if (superfluous) conversations_.at(*superfluous)->say_farewell(leaving_);
   if (leaving_) retire(with.id());
+  for (auto& [protocol, served] : services_) served.service.connected(peer);
   settle(peer, {});
 }
 
@@ -214,6 +215,7 @@ void Network::State::close(LinkId link) {
   const LinkEnd end = conversation.how_it_ended();
   ended_.push_back(*std::move(found));
   any_ended_.set();
+  const bool is_machine_silent = conversation.fell_silent() && !conversation.is_acknowledged();
   conversation.end();
   if (conversation.refused_them()) ++counters_.links_refused;
   if (conversation.refused_us() == RefusalReason::same_key) refused_for_its_key_ = loop.now();
@@ -227,7 +229,7 @@ void Network::State::close(LinkId link) {
   round_trips_.take(peer);
   if (last_end == LinkEnd::lost && !connected_to_anybody()) {
     cut_off_since_ = loop.now();
-    cut_off_by_silence_ = conversation.fell_silent();
+    cut_off_by_silence_ = is_machine_silent;
   }
   for (auto& [protocol, served] : services_) served.service.disconnected(peer, *last_end);
 }

@@ -22,6 +22,7 @@ class Network::State final : public Conversation::Owner {
   ~State() override;
 
   Contact self() const;
+  bool is_observer() const { return membership_.observer; }
   std::vector<Address> listening() const;
   void advertise(bool advertised);
   void serve(Protocol protocol, Service& service);

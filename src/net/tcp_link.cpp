@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "net/tcp_progress.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -35,6 +37,10 @@ constexpr std::size_t unsent_at_first = 16 * 1024;
 
 // To ask another thread takes as long as to encrypt some ten kilobytes.
 constexpr std::size_t worth_an_errand = 64 * 1024;
+
+// A process that reads nothing closes its window, and then only probes are acknowledged. In the
+// seconds until its link counts as silent (pulse.hpp), they are at most 1.6 s apart.
+constexpr Duration between_window_probes = std::chrono::seconds(2);
 
 // The loops of a link end with it, and the system says when a socket is dead, so they wait without
 // a deadline.
@@ -131,6 +137,12 @@ Task<> TcpLink::read_loop() {
 
 // What came while this peer did not look is no silence of the other side.
 Time TcpLink::last_moved() const { return std::max(moved_, std::min(loop_.now(), next_read_)); }
+
+bool TcpLink::is_acknowledged() {
+  const auto progress = progress_of(stream_.descriptor());
+  if (!progress) return false;
+  return stream_.on_its_way() == 0 || progress->since_acknowledged < between_window_probes;
+}
 
 // Until there is no more, or enough.
 std::size_t TcpLink::take_in() {

@@ -42,6 +42,7 @@ class TcpLink final : public Link {
   Task<std::optional<Bytes>> receive() override;
   std::size_t backlog() const override { return queue_.size() + in_flight_; }
   std::optional<std::size_t> on_its_way() override { return backlog() + stream_.on_its_way(); }
+  bool is_acknowledged() override;
   Time last_moved() const override;
   bool reads_slowly() const override;
   Task<bool> drained(std::size_t bytes, Time deadline) override;

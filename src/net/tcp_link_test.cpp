@@ -219,6 +219,12 @@ TEST_P(TcpLinkTest, WhatWasSentBeforeALinkIsClosedArrives) {
   EXPECT_FALSE(stage_.run(far_->drained(0, stage_.late())));
 }
 
+TEST_P(TcpLinkTest, TheSystemAcknowledgesForAProcessThatReceivesNothing) {
+  near_->send(to_bytes("ping"), Priority::control);
+  ASSERT_TRUE(stage_.run(near_->drained(0, stage_.late())));
+  EXPECT_TRUE(near_->is_acknowledged());
+}
+
 // Which has its socket open, too.
 TEST_P(TcpLinkTest, AForkedProcessKeepsNoLinkStanding) {
   const pid_t child = fork();

@@ -21,6 +21,7 @@ std::optional<TcpProgress> progress_of(int socket) {
   progress.in_flight = info.tcpi_unacked > 0;
   progress.round_trip = std::chrono::microseconds(info.tcpi_rtt);
   progress.shortest_round_trip = std::chrono::microseconds(info.tcpi_min_rtt);
+  progress.since_acknowledged = std::chrono::milliseconds(info.tcpi_last_ack_recv);
   return progress;
 }
 

@@ -15,6 +15,7 @@ struct TcpProgress {
   bool in_flight = false;       // something is on its way
   Duration round_trip{};        // smoothed
   Duration shortest_round_trip{};
+  Duration since_acknowledged{};  // since the last ACK, also one of a window probe
 };
 
 // Nothing if the system does not tell.

@@ -50,6 +50,10 @@ class Link {
   // does not tell.
   virtual std::optional<std::size_t> on_its_way() { return std::nullopt; }
 
+  // Whether the other side's system acknowledges what is sent. It does so also for a process that
+  // is stopped or hangs. False if unknown.
+  virtual bool is_acknowledged() { return false; }
+
   // When the other side last gave a sign of life: bytes came, be they part of a frame, or the line
   // moved on while control frames had to wait for it. Over a slow one a large frame takes long. The
   // simulated world does not tell.

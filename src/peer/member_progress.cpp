@@ -214,11 +214,12 @@ bool MemberProgress::is_read_in_vain(const std::vector<Standing>& standings) con
   return std::ranges::none_of(standings, is_own) && network_.connected_to_anybody();
 }
 
-// Whether somebody lives who accepts no connections and has no link here, its record tells for as
-// long as it stands.
+// An outbound-only peer without a link here cannot be dialled. It counts as alive while its record
+// stands, unless the others have no link to it either.
 bool MemberProgress::is_awaited(const Standing& standing, std::uint64_t step) const {
   const Contact& member = standing.member;
-  const bool seems_there = network_.connected(member.id) || member.addresses.empty();
+  const bool may_be_elsewhere = member.addresses.empty() && !averager_.is_gone(member.id);
+  const bool seems_there = network_.connected(member.id) || may_be_elsewhere;
   return is_behind(standing, step) && seems_there;
 }
 

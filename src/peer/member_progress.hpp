@@ -63,7 +63,7 @@ class MemberProgress {
   bool is_read_in_vain(const std::vector<Standing>& standings) const;
   bool is_behind(const Standing& standing, std::uint64_t step) const;
   bool is_awaited(const Standing& standing, std::uint64_t step) const;
-  std::uint64_t places() const { return averager_.grid().places(); }
+  std::uint64_t places() const { return averager_.agreed_grid().places(); }
 
   Network& network_;
   Directory& directory_;
