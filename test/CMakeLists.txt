@@ -46,8 +46,15 @@ set(MOSHPIT_SEEDS 60 CACHE STRING "Seeds of each scenario in a test run")
 find_package(CLI11 REQUIRED)
 add_executable(run_scenarios scenarios/run_scenarios.cpp)
 target_link_libraries(run_scenarios PRIVATE moshpit_swarm CLI11::CLI11)
+add_executable(check_training scenarios/check_training.cpp)
+target_link_libraries(check_training PRIVATE moshpit_training_trials)
 # In one thread TSan has nothing to find.
 if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
+  math(EXPR training_seeds "${MOSHPIT_SEEDS} * 8")
+  add_test(NAME training_checker COMMAND check_training 1 ${training_seeds})
+  set_tests_properties(training_checker PROPERTIES TIMEOUT ${patience})
+  moshpit_belongs_to_floors(check_training training_checker)
+
   file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.toml)
   foreach(scenario ${scenarios})
     get_filename_component(name ${scenario} NAME_WE)
@@ -84,7 +91,7 @@ endif()
 
 # The program as a user meets it: real processes and sockets. They have the machine to themselves,
 # so that another compiler and the sanitizers run those in which it may make a difference.
-set(loopbacks program simulate experiment bench all_reduce address training page)
+set(loopbacks program aliases simulate experiment bench all_reduce address training page)
 if(MOSHPIT_SANITIZE STREQUAL "thread")
   set(loopbacks training)
 elseif(MOSHPIT_SANITIZE)
