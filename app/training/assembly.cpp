@@ -81,7 +81,7 @@ Result<void> wait_for_members(Peer& peer, const Gathering& all, const Output& ou
     if (peer.newest_step() > all.steps_begun) return {};  // somebody has seen them all
     const auto members = peer.members();
     if (somebody_else_trains(peer, members)) return {};
-    if (members.size() >= awaited && fits(peer.plan().grid, members)) return {};
+    if (members.size() >= awaited && fits(peer.snapshot().grid, members)) return {};
     if (Clock::now() > deadline) break;
     if (members.size() > last_seen) deadline = Clock::now() + all.patience;
     if (members.size() != last_seen) {

@@ -10,6 +10,7 @@
 
 #include "base/hash.hpp"
 #include "moshpit/ids.hpp"
+#include "sim/swarm/memory.hpp"
 #include "sim/training/training_trial.hpp"
 
 namespace moshpit::sim {
@@ -50,6 +51,7 @@ int check(std::uint64_t first, std::uint64_t count) {
 }  // namespace moshpit::sim
 
 int main(int argc, char** argv) {
+  moshpit::sim::prefer_large_pages();
   if (argc == 2) return moshpit::sim::replay(std::stoull(argv[1]));
   if (argc == 3) return moshpit::sim::check(std::stoull(argv[1]), std::stoull(argv[2]));
   fmt::print(stderr, "Usage: check_training FIRST_SEED COUNT, or check_training SEED\n");
