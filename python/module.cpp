@@ -77,6 +77,7 @@ py::str described(const py::object& object) {
   std::string fields;
   for (const auto& [name, member] : py::dict(type.attr("__dict__"))) {
     if (!py::isinstance(member, property) || is_plan_alias(py::str(name))) continue;
+    if (std::string(py::str(name)) == "layout") continue;  // it has a line for each tensor
     fields += (fields.empty() ? "" : ", ") + std::string(py::str(name)) + "=" +
               std::string(py::repr(object.attr(name)));
   }
@@ -110,6 +111,15 @@ Every field below is also a keyword argument. Durations are in seconds.)")
       .def_readwrite(
           "frozen", &RunPlan::frozen,
           "A fingerprint of the frozen weights, which all peers must match. 0 disables the check.")
+      .def_readwrite("layout", &RunPlan::layout,
+                     "The names and shapes of the model's tensors, one per line. A peer with other "
+                     "tensors is refused. If it is empty, only the lengths are compared.")
+      .def_readwrite("attachments", &RunPlan::attachments,
+                     "The length of the data that late and resumed peers receive exactly and that "
+                     "is never averaged, such as integer buffers.")
+      .def_readwrite("outlier_factor", &RunPlan::outlier_factor,
+                     "An update is left out if its norm is this many times larger than the other "
+                     "peers' and the run's recent ones. 0 disables the check.")
       .def_readwrite("steps", &RunPlan::steps,
                      "Averaging steps in the run; see steps_for(). 0 means no limit.")
       .def_readwrite("min_peers", &RunPlan::members_to_begin,

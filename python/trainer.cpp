@@ -32,12 +32,22 @@ class PythonModel {
     trained.statistics = span_of(2);
     trained.optimizer_state = span_of(3);
     trained.own_memory = span_of(4);
+    trained.attachments = span_of(5);
+    const py::object layout = py::getattr(model_, "layout", py::none());
+    if (py::isinstance<py::str>(layout)) trained.layout = layout.cast<std::string>();
     trained.divides_by_state = model_.attr("divides_by_state").cast<bool>();
     trained.frozen = model_.attr("frozen").cast<std::uint64_t>();
     trained.optimizer_step = [this] { call("optimizer_step"); };
     trained.fetch = [this](std::span<float> part) { copy("fetch", part); };
     trained.store = [this](std::span<const float> part) { copy("store", part); };
     trained.gradients_are_finite = [this] { return call("gradients_are_finite"); };
+    if (PyCallable_Check(py::getattr(model_, "optimizer_settings", py::none()).ptr()) != 0) {
+      trained.optimizer_settings = [this] {
+        text_.clear();
+        call("optimizer_settings");
+        return text_;
+      };
+    }
     return trained;
   }
 
@@ -47,10 +57,15 @@ class PythonModel {
 
  private:
   using Array = py::array_t<float, py::array::c_style>;
-  static constexpr std::array part_names = {"parameters", "gradients", "statistics",
-                                            "optimizer_state", "own_memory"};
+  static constexpr std::array part_names = {"parameters",      "gradients",  "statistics",
+                                            "optimizer_state", "own_memory", "attachments"};
 
   Array array_of(const char* name) const {
+    // A model need not derive from TrainedModel, and may use this name for something else.
+    const bool is_optional = std::string_view(name) == "attachments";
+    if (is_optional && !py::isinstance<py::array>(py::getattr(model_, name, py::none()))) {
+      return Array(0);
+    }
     const py::object part = model_.attr(name);
     if (py::isinstance<Array>(part) && part.cast<Array>().writeable()) return part.cast<Array>();
     raise(Error(ErrorCode::invalid_argument,
@@ -84,13 +99,16 @@ class PythonModel {
   }
 
   // Less than 0 if it raised. It holds no object of C++ that unwinding would destroy.
-  int ask(const char* function, const char* part) const noexcept {
+  int ask(const char* function, const char* part) noexcept {
     try {
       PyObject* const answer =
           PyObject_CallMethod(model_.ptr(), function, part == nullptr ? nullptr : "s", part);
       const int truth = answer == nullptr ? -1 : PyObject_IsTrue(answer);
+      const bool is_text = truth > 0 && PyUnicode_Check(answer);
+      const char* const text = is_text ? PyUnicode_AsUTF8(answer) : "";
+      if (text != nullptr) text_ = text;
       Py_XDECREF(answer);
-      return truth;
+      return text == nullptr ? -1 : truth;
     } catch (...) {
       outlast_python();
     }
@@ -98,6 +116,7 @@ class PythonModel {
 
   py::object model_;
   std::array<Array, part_names.size()> parts_;
+  std::string text_;  // what the latest call returned, if that was a string
   std::exception_ptr failure_;
   std::thread::id caller_;
 };
@@ -118,6 +137,13 @@ void await_members(const Peer& peer) {
   while (awaited > 1 && peer.newest_step() == 0 && !peer.has_left() && !all_are_there()) {
     pause(0.1);
   }
+}
+
+// Raises the exception of a warning that the user's filters turn into one.
+void warn(const std::string& message) {
+  const py::object category = py::module_::import("moshpit").attr("TrainingWarning");
+  const std::string text = in_words_of_python(message);
+  if (PyErr_WarnEx(category.ptr(), text.c_str(), 1) != 0) throw py::error_already_set();
 }
 
 // A trainer with its model. Threads take turns with it.
@@ -164,6 +190,10 @@ class PythonTrainer {
     return function();
   }
 
+  void show_warnings() {
+    for (const auto& message : read([&] { return trainer_->take_warnings(); })) warn(message);
+  }
+
   Trainer& trainer() { return *trainer_; }
 
   bool is_over = false;  // the caller could have known
@@ -180,13 +210,19 @@ std::unique_ptr<PythonTrainer> make_trainer(PythonPeer& peer, py::object model,
                                             std::optional<Duration> patience) {
   if (timeout && patience) raise_given_twice("timeout", "patience");
   const Duration chosen = timeout.value_or(patience.value_or(std::chrono::seconds(30)));
+  // This does the job of TrainedModel::arranged_as, with the whole plan.
+  if (py::hasattr(model, "_fit_to_run")) {
+    model.attr("_fit_to_run")(RunPlan(static_cast<Peer&>(peer).plan()));
+  }
   return std::make_unique<PythonTrainer>(peer, std::move(model), checkpoint, chosen);
 }
 
 template <class Value, class... Arguments>
 auto working(Value (Trainer::*function)(Arguments...)) {
   return [=](PythonTrainer& self, Arguments... arguments) {
-    return self.work([&] { return (self.trainer().*function)(arguments...); });
+    auto result = self.work([&] { return (self.trainer().*function)(arguments...); });
+    self.show_warnings();
+    return result;
   };
 }
 
@@ -215,6 +251,7 @@ std::vector<StepReport> after_batch(PythonTrainer& self, double samples,
 
 // Unless it is told which grid to take, the run follows the number of its peers.
 RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields) {
+  if (py::hasattr(model, "_for_new_run")) model = model.attr("_for_new_run")(mode);
   RunPlan plan = plan_for(PythonModel(std::move(model)).trained(), mode);
   if (!fields.contains("grid")) plan.largest_group = usual_largest_group;
   return with_plan_fields(std::move(plan), fields);
@@ -284,6 +321,9 @@ optimizer, or Ctrl+C, is raised when the method returns. In collective mode with
 holds predicted weights between batches: save or evaluate it after finish(), or after deleting the
 trainer.
 
+after_batch(), within_batch() and finish() report problems that do not stop training, such as a peer
+whose updates are left out, as a moshpit.TrainingWarning.
+
 Do not keep a reference to the trainer in the model: neither they nor the peer would be freed.)")
       .def(py::init(&make_trainer), py::keep_alive<1, 2>(), py::arg("peer"), py::arg("model"),
            py::arg("checkpoint") = nullptr, py::arg_v("timeout", std::nullopt, "30.0"),
@@ -294,7 +334,8 @@ Do not keep a reference to the trainer in the model: neither they nor the peer w
 
 `samples` is the batch size. If you pass `loss`, other peers and `moshpit watch INVITE` can show it.
 Steps the optimizer, and starts or applies an averaging step, when each is due. Returns a StepReport
-for each averaging step that was applied, usually none or one.
+for each averaging step that was applied, usually none or one. A batch with NaN or infinite
+gradients is skipped, and the other batches still count; see dropped().
 
 Blocks only if an averaging step is still running plan.overlap batches after it started. It then
 waits for stragglers to finish their batch, and at most until the deadlines of its rounds.)")
@@ -306,8 +347,9 @@ waits for stragglers to finish their batch, and at most until the deadlines of i
       .def("finish", working(&Trainer::finish),
            R"(Runs the final averaging steps, until the peers agree, and returns the last report.
 
-Waits up to 60 s for stragglers, plus the time of the rounds. To leave a run before it is over,
-delete the trainer and the peer instead.)")
+Waits up to 60 s for stragglers, plus the time of the rounds. A peer that missed the end of the run
+downloads the final model, and raises Error if no peer can provide it. To leave a run before it is
+over, delete the trainer and the peer instead.)")
       .def(
           "checkpoint",
           [](PythonTrainer& self) {

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 __all__ = [
     "Checkpoint", "Error", "LostPeer", "MemberStatus", "Peer", "RoundReport", "RunPlan",
     "SharedFolder", "Snapshot", "StepHandle", "StepOutcome", "StepReport", "TorchModel",
-    "TrainedModel", "Trainer", "TransformersCallback", "load_newest_checkpoint", "plan_for",
-    "save_checkpoint", "steps_for"]
+    "TrainedModel", "Trainer", "TrainingWarning", "TransformersCallback", "load_newest_checkpoint",
+    "plan_for", "save_checkpoint", "steps_for"]
 
 
 class Error(Exception):
@@ -38,6 +38,13 @@ class Error(Exception):
 
     def __str__(self) -> str:
         return str(self.args[1])
+
+
+class TrainingWarning(UserWarning):
+    """Training continues, but something needs attention. The message names the cause and the fix.
+
+    To stop on these warnings: warnings.simplefilter("error", moshpit.TrainingWarning).
+    """
 
 
 def __getattr__(name: str) -> object:

@@ -22,6 +22,9 @@ class RunPlan:
     elements: int
     changes: int
     frozen: int
+    layout: str
+    attachments: int
+    outlier_factor: float
     steps: int
     min_peers: int
     members_to_begin: int  # alias of min_peers

@@ -64,14 +64,14 @@ class SharedFolder:
                     self._lock.unlink(missing_ok=True)
 
     def keep(self, trainer: Trainer, every: float = 60.0) -> None:
-        """Call this after each batch. One peer saves a checkpoint every `every` seconds."""
+        """Call this after each batch. One peer saves, with `every` seconds between saves."""
         peer = self._peer() if self._peer else None
         due = time.monotonic() - self._kept_at >= every
         if peer is None or not due or not trainer.has_state():
             return
-        self._kept_at = time.monotonic()
         if self._is_its_turn(peer):
             self._save(trainer.checkpoint())
+        self._kept_at = time.monotonic()  # a slow save must not use up the next interval
 
     def finish(self, trainer: Trainer) -> None:
         """Calls trainer.finish() and makes sure that the final state is saved in the folder."""

@@ -1,25 +1,36 @@
 """TorchModel: wraps a PyTorch module and its optimizer for a Trainer."""
 
-import hashlib
-import types
+import copy
+import warnings
 import weakref
-from typing import Callable, Iterable, List, Optional, Tuple
+from collections.abc import Iterable
+from typing import Callable, Optional, Union
 
 import numpy as np
 import torch
 from torch import Tensor
 from torch.optim import Optimizer
 
-from moshpit import Error, TrainedModel, Trainer
+from moshpit import (
+    Error, RunPlan, TrainedModel, Trainer, TrainingWarning, layout, torch_buffers, torch_gradients)
+from moshpit.layout import Entry
+from moshpit.torch_buffers import NamedBuffers, PositionalBuffers
+from moshpit.torch_frozen import FrozenWatch, fingerprint
+from moshpit.torch_optimizer import WrappedOptimizer, needs_sparse_gradients, placement_of
+from moshpit.torch_tensors import Vector, as_real, assign, check_trainable, entry_for, parameters_of
 
 
 class TorchModel(TrainedModel):
     """Wraps a module and its optimizer. Call trainer.after_batch() instead of optimizer.step().
 
-    The peers average the parameters that require gradients, the floating-point buffers (such as
-    BatchNorm's running statistics, and its batch count if its momentum is None), and the optimizer
-    state. The optimizer state must start at zero, as in SGD, Adam, AdamW, RAdam, RMSprop, Adadelta
-    and Adagrad.
+    The peers average the parameters that require gradients, the floating-point buffers that some
+    peer changes (such as BatchNorm's running statistics, and its batch count if its momentum is
+    None), and the optimizer state. The optimizer state must start at zero, as in SGD, Adam, AdamW,
+    RAdam, RMSprop, Adadelta and Adagrad. Tensors are matched by name, and a peer with other names
+    or shapes is refused.
+
+    A peer that joins or resumes also gets the other buffers of state_dict() and the extra state,
+    exactly. After that, each peer keeps its own.
 
     With average_moments=False the optimizer state stays local. Then any optimizer works, and Adam
     sends a third of the bytes. Collective mode does not allow this. Outer mode never sends the
@@ -28,55 +39,80 @@ class TorchModel(TrainedModel):
     Frozen parameters are not sent, so fine-tuning with LoRA averages only the adapters. Freeze
     parameters before you create this object. A peer whose frozen weights differ from the run's is
     refused. Use plan_for(model, frozen=0) to allow that, for example if some peers hold them
-    quantized or in float16.
+    quantized or in float16. If your loop changes frozen parameters, such as EMA weights, name them
+    or their submodules in also_average. They are then treated like buffers.
 
-    The module may be on a GPU. Its tensors are copied to the CPU and back around averaging steps.
-    In collective mode, the gradients of every batch are copied too.
+    The module may be on a GPU, and may be moved or cast later. Its tensors are copied to the CPU
+    and back around averaging steps. In collective mode, the gradients of every batch are copied
+    too.
     """
 
     def __init__(self, module: torch.nn.Module, optimizer: Optimizer,
-                 average_moments: bool = True) -> None:
+                 average_moments: bool = True, *, also_average: Iterable[str] = ()) -> None:
         _refuse_replicas()
         self.module = module
         self.optimizer = optimizer
-        self.divides_by_state = average_moments and not isinstance(optimizer, torch.optim.SGD)
         self._average_moments = average_moments
-        self._own_step: Optional[Callable[[], object]] = None  # of the optimizer, see step_with()
-        self._trained = {name for name, parameter in module.named_parameters()
-                         if parameter.requires_grad}
-        if not self._trained:
+        self._trainer: Callable[[], Optional[Trainer]] = lambda: None  # see step_by()
+        self._samples = 0.0
+        trained = {name: one for name, one in parameters_of(module).items() if one.requires_grad}
+        if not trained:
             raise Error("invalid_argument", "All parameters of this module are frozen "
                                             "(requires_grad=False): there is nothing to train.")
-        if not set(module.parameters()).issuperset(self._optimized()):
+        for name, parameter in trained.items():
+            check_trainable(name, parameter)
+        self._shapes = {name: parameter.shape for name, parameter in trained.items()}
+        self._also_averaged = _select(also_average, self._frozen_parameters())
+        self._wrapped = WrappedOptimizer(optimizer, trained)
+        if not set(module.parameters()).issuperset(self._wrapped.parameters()):
             raise Error("invalid_argument", "The optimizer has parameters that do not belong to "
                                             "this module: create it from module.parameters().")
+        is_sgd = isinstance(self._wrapped.inner, torch.optim.SGD)
+        self.divides_by_state = average_moments and not is_sgd
         if not average_moments:
             self.own_memory = np.ones(1, np.float32)  # is zero when the optimizer is to forget
-        self._statistics = [name for name, _ in module.named_buffers()
-                            if _is_statistic(module, name)]
-        self._copies = {part: self._room_for(part) for part in
-                        ("parameters", "gradients", "statistics", "optimizer_state")}
+        # The order of a plan without a layout. A Trainer rearranges the vectors for its run.
+        self._entries = self._survey()
+        self._vectors: dict[str, Vector] = {}
+        self._frozen_of_run = 0
+        self._watch = FrozenWatch({})
+        self._arrange("", self._entries, PositionalBuffers(module))
 
     @property
     def frozen(self) -> int:
         """A fingerprint of the frozen weights, and of the optimizer's type if its state is sent."""
         # PEFT keeps what it trains a copy of, and that may be a classifier drawn at random.
-        frozen = [parameter for name, parameter in self.module.named_parameters()
-                  if name not in self._trained and ".original_module." not in name]
-        return _fingerprint(type(self.optimizer).__name__ if self._average_moments else "", frozen)
+        frozen = {name: parameter for name, parameter in self._frozen_parameters().items()
+                  if ".original_module." not in name}
+        if not self.layout:
+            kind = type(self.optimizer).__name__ if self._average_moments else ""
+            by_position = fingerprint(kind, frozen.values())
+            if self._frozen_of_run in (0, by_position):
+                return by_position
+        kind = type(self._wrapped.inner).__name__ if self._average_moments else ""
+        return fingerprint(kind, [frozen[name] for name in sorted(frozen)
+                                  if name not in self._also_averaged])
 
     def optimizer_step(self) -> None:
         """Steps the optimizer. The Trainer calls this."""
-        for parameter in self.module.parameters():
+        trained = self._parameters()
+        for parameter in self._wrapped.parameters():
             if not parameter.requires_grad:
                 parameter.grad = None  # with one, if only of zeros, it would decay
-        self._step()
+        self._wrapped.step(trained)
+
+    def optimizer_settings(self) -> str:
+        """Returns the learning rate and the other hyperparameters of the optimizer as text."""
+        return self._wrapped.settings(self._parameters())
 
     def step_with(self, trainer: Trainer, samples: float) -> None:
         """Makes optimizer.step() call trainer.after_batch(samples), for a framework's own loop.
 
         Give the optimizer to the framework, such as Lightning. Stop it when trainer.finished() is
         true, then call trainer.finish(). For transformers.Trainer, use TransformersCallback.
+
+        GradScaler and Accelerate work as usual. With gradient accumulation, `samples` counts all
+        micro-batches of a step.
         """
         self.step_by(weakref.ref(trainer), samples)  # the trainer keeps this object, and the peer
 
@@ -85,166 +121,164 @@ class TorchModel(TrainedModel):
 
         While it returns None, optimizer.step() is a plain local step.
         """
-        self._own_step = self._own_step or self.optimizer.step
+        self._trainer, self._samples = trainer, samples  # a framework may keep an earlier step()
 
-        def step(_: Optimizer, closure: Optional[Callable[[], object]] = None) -> object:
+        def step(optimizer: Optimizer, closure: Optional[Callable[[], object]] = None) -> object:
             loss = closure() if closure else None
-            together = trainer()
+            together = self._trainer()
             if together is None:
                 self.optimizer_step()
             else:
-                together.after_batch(samples)
+                together.after_batch(self._samples)
+            vars(optimizer)["_opt_called"] = True  # or a scheduler warns that it was not
             return loss
 
-        self.optimizer.step = types.MethodType(step, self.optimizer)
+        self._wrapped.replace_step(step)
 
     @torch.no_grad()
     def fetch(self, part: str) -> None:
-        if part == "own_memory":
-            return
-        for copy, tensor in zip(self._copies[part], self._tensors(part)):
-            if copy.data_ptr() == tensor.data_ptr():
-                continue
-            copy.copy_(tensor)
-            # What only the optimizer looks at may lie in the copy from now on.
-            if part == "optimizer_state" and _lies_alike(copy, tensor):
-                tensor.data = copy
+        if part in ("statistics", "attachments"):
+            self._buffers.fetch(part)
+        elif part == "gradients":
+            self._wrapped.check_whole_gradients()
+            self._buffers.check()
+            for name, parameter in self._parameters().items():
+                torch_gradients.fetch_gradient(parameter, self._vectors[part].views[name])
+        elif part != "own_memory":
+            for name, tensor in self._tensors(part).items():
+                view = self._vectors[part].views[name]
+                if view.data_ptr() == tensor.data_ptr():
+                    continue
+                view.copy_(as_real(tensor))
+                # What only the optimizer looks at may lie in the copy from now on.
+                if part == "optimizer_state" and placement_of(view) == placement_of(tensor):
+                    tensor.data = view
+        if part == "parameters":
+            self._watch.check(self._frozen_parameters())
+            if not self.optimizer_state.size:  # an empty part is never fetched
+                self._tensors("optimizer_state")
 
     @torch.no_grad()
     def store(self, part: str) -> None:
-        if part == "own_memory":
+        if part in ("statistics", "attachments"):
+            self._buffers.store(part)
+        elif part == "gradients":
+            sparse = needs_sparse_gradients(self._wrapped.inner)
+            for name, parameter in self._parameters().items():
+                torch_gradients.store_gradient(parameter, self._vectors[part].views[name], sparse)
+        elif part == "own_memory":
             if not self.own_memory[0]:
                 self.optimizer.state.clear()
             self.own_memory[0] = 1
-            return
-        for copy, tensor in zip(self._copies[part], self._tensors(part)):
-            if part == "statistics" and not tensor.is_floating_point():
-                # Never back: a codec may round away what a period has added.
-                tensor.clamp_(min=round(min(max(copy.item(), 0), 1e15)))
-            elif copy.data_ptr() != tensor.data_ptr():
-                tensor.copy_(copy)
+        else:
+            for name, tensor in self._tensors(part).items():
+                view = self._vectors[part].views[name]
+                if view.data_ptr() != tensor.data_ptr():
+                    assign(tensor, view)
 
     def gradients_are_finite(self) -> bool:
-        gradients = [parameter.grad for parameter in self._parameters()
-                     if parameter.grad is not None and parameter.numel() > 0]
-        # Both ends are NaN if one number is. In a list: a GPU begins with all before it answers.
-        return all([torch.stack(gradient.aminmax()).isfinite().all() for gradient in gradients])
+        self._buffers.check()
+        trained = self._parameters()
+        return self._wrapped.scales_in_step() or torch_gradients.are_finite(trained.values())
 
-    def _parameters(self) -> List[Tensor]:
+    def _for_new_run(self, mode: str) -> "TorchModel":
+        """Called by plan_for(). Returns a copy, because a Trainer may be using this object."""
+        planned = copy.copy(self)
+        planned._vectors = {}
+        planned._arrange_by_name(mode, "", int8=False)
+        return planned
+
+    @torch.no_grad()
+    def _fit_to_run(self, plan: RunPlan) -> None:
+        """Called by Trainer(). Puts the vectors into the run's order, or raises Error."""
+        self._frozen_of_run = plan.frozen
+        if not plan.layout and not plan.attachments:
+            self._arrange("", self._entries, PositionalBuffers(self.module))
+        last = self.parameters if plan.mode == "outer" else self.optimizer_state
+        length = self.parameters.size + self.statistics.size + last.size
+        # A plan from plan_for() whose layout was cleared has the lengths of the named order.
+        if plan.layout or plan.attachments or plan.elements != length:
+            codec = plan.codec if plan.mode == "moshpit-sgd" else plan.state_codec
+            self._arrange_by_name(plan.mode, plan.layout, codec == "int8").begin()
+        self._watch = FrozenWatch({name: one for name, one in self._frozen_parameters().items()
+                                   if not self.layout or name not in self._also_averaged})
+
+    def _survey(self) -> list[Entry]:
+        trained = self._parameters()
+        entries = [entry_for(layout.PARAMETER, *item) for item in trained.items()]
+        return entries + (self._wrapped.survey(trained) if self._average_moments else [])
+
+    def _arrange_by_name(self, mode: str, text: str, int8: bool) -> NamedBuffers:
+        """Takes the order of the layout `text`, or this model's own if that is empty."""
+        entries = self._survey()
+        local = [one for one in entries if mode == "outer" and one.kind == layout.OPTIMIZER]
+        entries = [one for one in entries if mode != "outer" or one.kind != layout.OPTIMIZER]
+        entries += torch_buffers.survey(self.module, self._also_averaged)
+        if text:
+            ours, entries = entries, layout.parse(text)
+            layout.check_same_tensors(ours, entries)
+        buffers = NamedBuffers(self.module, self._also_averaged, entries, int8)
+        self._arrange(text or layout.to_text(entries), entries + local, buffers)
+        return buffers
+
+    def _arrange(self, text: str, entries: list[Entry],
+                 buffers: Union[NamedBuffers, PositionalBuffers]) -> None:
+        for part, kind in (("parameters", layout.PARAMETER), ("gradients", layout.PARAMETER),
+                           ("optimizer_state", layout.OPTIMIZER)):
+            chosen = [entry for entry in entries if entry.kind == kind]
+            if part not in self._vectors or self._vectors[part].entries != chosen:
+                self._vectors[part] = Vector(chosen)
+            setattr(self, part, self._vectors[part].array)
+        self.layout = text
+        self._buffers = buffers
+        self.statistics = buffers.statistics.array
+        self.attachments = buffers.attachments
+
+    def _parameters(self) -> dict[str, Tensor]:
         """Those that are trained. Looked up each time, because to() puts others in their place."""
-        parameters = []
-        for name, parameter in self.module.named_parameters():
-            if name in self._trained:
-                parameters.append(parameter)
-            elif parameter.requires_grad:
-                raise Error("invalid_argument", f"{name} was frozen when the TorchModel was "
-                                                "created: freeze it again, or unfreeze it before "
-                                                "you create the TorchModel.")
-        return parameters
+        found = parameters_of(self.module)
+        for name, parameter in found.items():
+            if parameter.requires_grad and name not in self._shapes:
+                raise Error("invalid_argument", f"{name} was frozen or missing when the TorchModel "
+                                                "was created: freeze it, or make it trainable "
+                                                "before you create the TorchModel.")
+        for name, shape in self._shapes.items():
+            if name not in found or found[name].shape != shape:
+                raise Error("invalid_argument", f"{name} was removed or resized: finish changing "
+                                                "the model before you create the TorchModel.")
+        trained = {name: found[name] for name in self._shapes}
+        self._wrapped.follow(trained)
+        return trained
 
-    def _optimized(self) -> List[Tensor]:
-        return [parameter for group in self.optimizer.param_groups for parameter in group["params"]]
+    def _frozen_parameters(self) -> dict[str, Tensor]:
+        return {name: parameter for name, parameter in parameters_of(self.module).items()
+                if name not in self._shapes}
 
-    def _tensors(self, part: str) -> List[Tensor]:
+    def _tensors(self, part: str) -> dict[str, Tensor]:
         if part == "parameters":
             return self._parameters()
-        if part == "gradients":
-            return [_gradient_of(parameter) for parameter in self._parameters()]
-        if part == "statistics":
-            return [self.module.get_buffer(name) for name in self._statistics]
-        if not self._average_moments:
-            return []
-        trained = set(self._parameters())
-        parameters = [parameter for parameter in self._optimized() if parameter in trained]
-        # Before the first step there is none, and what was loaded may lack some that were frozen.
-        new = {parameter for parameter in parameters if not self.optimizer.state.get(parameter)}
-        if new:
-            self._create_state(new)
-        return [tensor for parameter in parameters
-                for _, tensor in _memory_of(self.optimizer, parameter)]
-
-    def _create_state(self, new: Iterable[Tensor]) -> None:
-        """Creates what the first step would create, because lengths are to be known before it.
-
-        That is a step along gradients of zero and without decay, which moves nothing.
-        """
-        gradients = {parameter: parameter.grad for parameter in self._optimized()}
-        groups = self.optimizer.param_groups
-        options = [dict(group) for group in groups]
-        for parameter in gradients:
-            parameter.grad = torch.zeros_like(parameter) if parameter in new else None
-        for group in groups:
-            group["weight_decay"] = 0
-        self._step()
-        for parameter, gradient in gradients.items():
-            parameter.grad = gradient
-        for group, before in zip(groups, options):
-            group.clear()
-            group.update(before)
-        for parameter in new:
-            for name, tensor in _memory_of(self.optimizer, parameter):
-                if name == "step":
-                    tensor.zero_()
-                elif tensor.any():
-                    raise Error("invalid_argument",
-                                f"{type(self.optimizer).__name__} starts with non-zero optimizer "
-                                "state, which peers cannot average: use an optimizer such as SGD, "
-                                "Adam or AdamW, or pass average_moments=False.")
-
-    def _step(self) -> None:
-        (self._own_step or self.optimizer.step)()
-
-    def _room_for(self, part: str) -> Tuple[Tensor, ...]:
-        """Makes the array of this name, and returns its pieces, shaped as the tensors are."""
-        shapes = [tensor.shape for tensor in self._tensors(part)]
-        length = sum(shape.numel() for shape in shapes)
-        flat = torch.empty(length, dtype=torch.float32, device="cpu")  # takes memory when written
-        setattr(self, part, flat.numpy())
-        pieces = flat.split([shape.numel() for shape in shapes])
-        return tuple(piece.view(shape) for piece, shape in zip(pieces, shapes))
+        state = self._wrapped.state(self._parameters()) if self._average_moments else {}
+        views = self._vectors[part].views
+        for name in views.keys() - state.keys():
+            views[name].zero_()
+        if new := state.keys() - views.keys():
+            warnings.warn(f"The optimizer state {min(new)} is not part of the run, so it is not "
+                          "averaged or saved: add all parameter groups and create the scheduler "
+                          "before you call plan_for().", TrainingWarning, stacklevel=2)
+        return {name: tensor for name, tensor in state.items() if name in views}
 
 
-def _is_statistic(module: torch.nn.Module, name: str) -> bool:
-    """Masks of -inf and integers stay with their peer, but for a count that weighs batches."""
-    owner, _, own_name = name.rpartition(".")
-    if own_name == "num_batches_tracked":
-        return getattr(module.get_submodule(owner), "momentum", 0) is None
-    buffer = module.get_buffer(name)
-    return buffer.is_floating_point() and bool(buffer.isfinite().all())
-
-
-def _lies_alike(one: Tensor, other: Tensor) -> bool:
-    return (one.dtype, one.device, one.stride()) == (other.dtype, other.device, other.stride())
-
-
-def _gradient_of(parameter: Tensor) -> Tensor:
-    if not parameter.requires_grad:
-        return torch.zeros_like(parameter)
-    if parameter.grad is None:
-        parameter.grad = torch.zeros_like(parameter)
-    return parameter.grad
-
-
-def _memory_of(optimizer: Optimizer, parameter: Tensor) -> List[Tuple[str, Tensor]]:
-    """What an optimizer remembers of a parameter, in an order that is the same at all peers."""
-    state = optimizer.state[parameter]
-    for name, value in state.items():
-        if isinstance(value, (int, float)):  # as some count their steps
-            state[name] = torch.tensor(float(value))
-    return [(name, state[name]) for name in sorted(state) if state[name] is not None]
-
-
-def _fingerprint(word: str, tensors: Iterable[Tensor]) -> int:
-    """A number that other weights would hardly have, of a thousand values of each tensor.
-
-    As bfloat16, because some peers may hold float32 in fewer bits.
-    """
-    values = word.encode()
-    for tensor in tensors:
-        flat = tensor.detach().flatten()
-        some = flat[::max(1, flat.numel() // 1000)].cpu().float().bfloat16()
-        values += some.view(torch.int16).numpy().tobytes()
-    return int.from_bytes(hashlib.sha256(values).digest()[:8], "little") if values else 0
+def _select(prefixes: Iterable[str], frozen: Iterable[str]) -> list[str]:
+    """Returns the frozen parameters that have these names or belong to these submodules."""
+    selected: list[str] = []
+    for prefix in [prefixes] if isinstance(prefixes, str) else prefixes:
+        names = [name for name in frozen if f"{name}.".startswith(f"{prefix}.")]
+        if not names:
+            raise Error("invalid_argument", f"also_average names '{prefix}', which has no frozen "
+                                            "parameter: use a name from named_parameters() or "
+                                            "named_modules().")
+        selected += names
+    return selected
 
 
 def _refuse_replicas() -> None:

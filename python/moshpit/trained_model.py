@@ -21,6 +21,10 @@ class TrainedModel:
             cannot be sent as fp16 or int8.
         frozen: A fingerprint (1 to 2**64 - 1) of what is not sent but must be equal on all peers,
             such as frozen layers. 0 if there is none.
+        layout: What the arrays mean: a line for each tensor, with its name and shape. A peer whose
+            lines differ from the run's is refused.
+        attachments: Data that late and resumed peers receive bit for bit, and that is never
+            averaged. The floats may hold any bits.
     """
 
     parameters: NDArray[np.float32]
@@ -28,12 +32,18 @@ class TrainedModel:
     statistics: NDArray[np.float32] = np.empty(0, np.float32)
     optimizer_state: NDArray[np.float32] = np.empty(0, np.float32)
     own_memory: NDArray[np.float32] = np.empty(0, np.float32)
+    attachments: NDArray[np.float32] = np.empty(0, np.float32)
     divides_by_state = False
     frozen = 0
+    layout = ""
 
     def optimizer_step(self) -> None:
         """Updates `parameters` and the optimizer state from `gradients`."""
         raise NotImplementedError
+
+    def optimizer_settings(self) -> str:
+        """Returns up to 200 bytes such as "lr=0.001". A collective run warns if peers differ."""
+        return ""
 
     def fetch(self, part: str) -> None:
         """Copies the model's values into the array named `part`, if they live elsewhere (a GPU)."""

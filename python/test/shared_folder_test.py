@@ -10,6 +10,7 @@ import sys
 import tempfile
 import time
 import unittest
+from unittest import mock
 
 import moshpit
 from averaging_test import Line
@@ -90,6 +91,26 @@ class SharedFolder(unittest.TestCase):
             self.assertEqual(newest_checkpoint(temporary.name), last)
             peer.leave()
         self.assertEqual(batches, 0)
+
+    def test_a_slow_save_leaves_time_for_training(self):
+        temporary = tempfile.TemporaryDirectory()
+        self.addCleanup(temporary.cleanup)
+        folder = moshpit.SharedFolder(temporary.name)
+        line = Line()
+        peer, _ = folder.take_part(moshpit.plan_for(line), listen="127.0.0.1:0")
+        self.addCleanup(peer.leave)
+        trainer = moshpit.Trainer(peer, line)
+        clock = mock.Mock(return_value=time.monotonic())
+
+        def save(*_):
+            clock.return_value += 100
+
+        with mock.patch("moshpit.shared_folder.time.monotonic", clock), \
+                mock.patch("moshpit.shared_folder.save_checkpoint", side_effect=save) as saved:
+            for _ in range(10):  # batches of 25 s
+                clock.return_value += 25
+                folder.keep(trainer, every=60)
+        self.assertEqual(saved.call_count, 3)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,274 @@
+"""What a TorchModel needs of an optimizer: its step, its state by name, and its settings."""
+
+import gc
+import hashlib
+import inspect
+import numbers
+import sys
+import types
+from typing import Any, Callable, NamedTuple, Optional
+
+import torch
+from torch import Tensor
+from torch.optim import Optimizer
+
+from moshpit import Error
+from moshpit.layout import OPTIMIZER, Entry
+from moshpit.torch_tensors import entry_for
+
+_SETTINGS_LIMIT = 200  # bytes, as in TrainedModel.optimizer_settings()
+_SWITCHES = ("amsgrad", "centered", "maximize", "nesterov")  # others only choose a kernel
+_OF_SCHEDULERS = ("initial_lr", "max_lr", "min_lr", "swa_lr", "base_momentum", "max_momentum")
+_FLOAT16_ROUNDS_TO_ZERO = 2.0**-25
+
+
+class _Placement(NamedTuple):
+    dtype: torch.dtype
+    device: torch.device
+    stride: tuple[int, ...]
+
+
+def placement_of(tensor: Tensor) -> _Placement:
+    return _Placement(tensor.dtype, tensor.device, tensor.stride())
+
+
+class WrappedOptimizer:
+    """`inner` is the optimizer itself, also if Accelerate or Lightning has wrapped it."""
+
+    def __init__(self, given: Optimizer, trained: dict[str, Tensor]) -> None:
+        inner: Any = given
+        while any(_is_a(inner, name) for name in ("AcceleratedOptimizer", "LightningOptimizer")):
+            inner = inner.optimizer
+        self.inner: Optimizer = inner
+        self._given: Any = given
+        self._own_step: Optional[Callable[[], object]] = None  # once replace_step() was called
+        self._stateless: set[Tensor] = set()  # as all parameters are in plain SGD
+        self._seen = {name: (one, placement_of(one)) for name, one in trained.items()}
+        closure = inspect.signature(type(inner).step).parameters.get("closure")
+        if closure is not None and closure.default is closure.empty:
+            raise Error("invalid_argument", f"{type(inner).__name__} evaluates the loss several "
+                                            "times per step, which peers cannot do together: use "
+                                            "an optimizer such as SGD, Adam or AdamW.")
+        self._check_precision(trained)
+
+    def parameters(self) -> list[Tensor]:
+        return [parameter for group in self.inner.param_groups for parameter in group["params"]]
+
+    def step(self, trained: dict[str, Tensor]) -> None:
+        try:
+            (self._own_step or self._given.step)()
+        except RuntimeError as error:
+            sparse = [name for name, parameter in trained.items()
+                      if parameter.grad is not None and parameter.grad.is_sparse]
+            if not sparse or "sparse" not in str(error).lower():
+                raise
+            raise Error("invalid_argument", f"{sparse[0]} has a sparse gradient, which this "
+                                            f"{type(self.inner).__name__} cannot use: create the "
+                                            "embedding with sparse=False, or use SparseAdam, or "
+                                            "SGD or Adagrad without weight decay.") from error
+
+    def replace_step(self, step: Callable[..., object]) -> None:
+        """Makes optimizer.step() call `step`, which then sees only whole, unscaled gradients."""
+        inner: Any = self.inner
+        is_first = self._own_step is None
+        self._own_step = self._own_step or inner.step
+        # Schedulers mark the step that they have seen, and warn if the mark disappears.
+        for mark in ("_wrapped_by_lr_sched", "_with_counter"):
+            if hasattr(inner.step, mark):
+                setattr(step, mark, True)
+        inner.step = types.MethodType(step, inner)
+        # Without this, GradScaler leaves unscaling and skipping to a fused optimizer's kernel.
+        inner._step_supports_amp_scaling = False
+        if is_first:
+            _update_accelerate(inner)
+
+    def scales_in_step(self) -> bool:
+        """Whether step() is Accelerate's, which unscales the gradients and skips an overflow."""
+        return self._is_stepped_through_accelerate() and self._given.scaler is not None
+
+    def check_whole_gradients(self) -> None:
+        if self.scales_in_step() or (self._is_stepped_through_accelerate()
+                                     and not self._given.gradient_state.sync_gradients):
+            raise Error("invalid_argument", "Accelerate is still accumulating or scaling these "
+                                            "gradients: call trained.step_with(trainer, samples) "
+                                            "once, and optimizer.step() instead of after_batch().")
+
+    def follow(self, trained: dict[str, Tensor]) -> None:
+        """Moves and casts the state along with parameters that were moved, cast or replaced."""
+        for name, parameter in trained.items():
+            old, before = self._seen[name]
+            if parameter is old and placement_of(parameter) == before:
+                continue
+            self._check_precision({name: parameter})
+            self._seen[name] = parameter, placement_of(parameter)
+            if parameter is not old:
+                self._replace(old, parameter)
+            state = self.inner.state.get(parameter, {})
+            for key, value in state.items():
+                if isinstance(value, Tensor):
+                    state[key] = self._moved(key, value, parameter, before)
+
+    def survey(self, trained: dict[str, Tensor]) -> list[Entry]:
+        """Returns the layout of the state, and leaves the optimizer as it was."""
+        self._stateless.clear()
+        new = [one for one in trained.values() if not self.inner.state.get(one)]
+        entries = [entry_for(OPTIMIZER, *item) for item in self.state(trained).items()]
+        for parameter in new:
+            self.inner.state.pop(parameter, None)
+        return entries
+
+    def state(self, trained: dict[str, Tensor]) -> dict[str, Tensor]:
+        """Returns the state as PARAMETER:KEY, and creates it where no step has done so."""
+        names = {parameter: name for name, parameter in trained.items()}
+        optimized = {one: names[one] for one in self.parameters() if one in names}
+        new = {one: name for one, name in optimized.items()
+               if not self.inner.state.get(one) and one not in self._stateless}
+        if new:
+            self._create_state(new)
+            self._stateless.update(one for one in new if not self.inner.state.get(one))
+        return {f"{name}:{key}": tensor for parameter, name in optimized.items()
+                for key, tensor in self._state_of(parameter, name).items()}
+
+    def settings(self, trained: dict[str, Tensor]) -> str:
+        """The text does not depend on the order of groups or parameters."""
+        texts = [_settings_of(group) for group in self.inner.param_groups]
+        by_parameter = {parameter: text for group, text in zip(self.inner.param_groups, texts)
+                        for parameter in group["params"]}
+        by_name = [by_parameter.get(trained[name], "") for name in sorted(trained)]
+        distinct = sorted(set(by_name) - {""})
+        text = "; ".join(distinct).encode("ascii", "replace").decode()
+        if len(distinct) <= 1 and len(text) <= _SETTINGS_LIMIT:
+            return text
+        digest = f" (groups {hashlib.sha256(repr(by_name).encode()).hexdigest()[:8]})"
+        return text[:_SETTINGS_LIMIT - len(digest)] + digest
+
+    def _is_stepped_through_accelerate(self) -> bool:
+        return self._own_step is None and _is_a(self._given, "AcceleratedOptimizer")
+
+    def _check_precision(self, trained: dict[str, Tensor]) -> None:
+        halves = {one: name for name, one in trained.items() if one.dtype == torch.float16}
+        for group in self.inner.param_groups if halves else ():
+            eps = group.get("eps")
+            if isinstance(eps, float) and eps <= _FLOAT16_ROUNDS_TO_ZERO:
+                for parameter in filter(halves.__contains__, group["params"]):
+                    raise Error("invalid_argument",
+                                f"{halves[parameter]} is float16, in which the eps of "
+                                f"{type(self.inner).__name__} rounds to zero and the weights "
+                                "become NaN: keep trainable weights in float32 and use "
+                                "torch.autocast, or use bfloat16.")
+
+    def _replace(self, old: Tensor, new: Tensor) -> None:
+        for group in self.inner.param_groups:
+            group["params"][:] = [new if one is old else one for one in group["params"]]
+        if old in self.inner.state:
+            self.inner.state[new] = self.inner.state.pop(old)
+
+    def _moved(self, key: str, value: Tensor, parameter: Tensor, before: _Placement) -> Tensor:
+        if key == "step":
+            on_device = any(group.get("fused") or group.get("capturable")
+                            for group in self.inner.param_groups)
+            return value.to(parameter.device) if on_device else value
+        if value.dim() == 0 and parameter.dim() > 0:
+            return value
+        # An optimizer may keep its state in a precision of its own.
+        dtype = parameter.dtype if value.dtype == before.dtype else value.dtype
+        if value.shape != parameter.shape or value.is_sparse:
+            return value.to(parameter.device, dtype)
+        return torch.empty_like(parameter, dtype=dtype).copy_(value)
+
+    def _state_of(self, parameter: Tensor, name: str) -> dict[str, Tensor]:
+        state = self.inner.state[parameter]
+        for key, value in state.items():
+            if isinstance(value, (int, float)):  # some optimizers count their steps so
+                state[key] = torch.tensor(float(value), dtype=torch.float32)
+            elif isinstance(value, Tensor):
+                state[key] = value.to_dense() if value.is_sparse else value
+            elif value is not None:
+                raise self._cannot_average(f"keeps a {type(value).__name__} as", name, key)
+        return {key: state[key] for key in sorted(state) if state[key] is not None}
+
+    def _create_state(self, new: dict[Tensor, str]) -> None:
+        """Steps along zero gradients without weight decay, which moves nothing."""
+        gradients = {parameter: parameter.grad for parameter in self.parameters()}
+        groups = self.inner.param_groups
+        options = [dict(group) for group in groups]
+        for parameter in gradients:
+            parameter.grad = None
+        for parameter in new:
+            is_sparse = needs_sparse_gradients(self.inner)
+            parameter.grad = _sparse_zeros(parameter) if is_sparse else torch.zeros_like(parameter)
+        for group in groups:
+            group["weight_decay"] = 0
+        try:
+            (self._own_step or self.inner.step)()
+        except (RuntimeError, ValueError) as error:
+            first = next(iter(new.values()))
+            raise Error("invalid_argument", f"{type(self.inner).__name__} cannot step {first} or "
+                                            f"one of the parameters after it ({error}): use "
+                                            "another optimizer, or float32 weights.") from error
+        finally:
+            for parameter, gradient in gradients.items():
+                parameter.grad = gradient
+            for group, before in zip(groups, options):
+                group.clear()
+                group.update(before)
+        for parameter, name in new.items():
+            for key, tensor in self._state_of(parameter, name).items():
+                if key == "step":
+                    tensor.zero_()
+                elif tensor.any():
+                    for one in new:
+                        self.inner.state.pop(one, None)
+                    raise self._cannot_average("starts with non-zero", name, key)
+
+    def _cannot_average(self, what: str, name: str, key: str) -> Error:
+        return Error("invalid_argument", f"{type(self.inner).__name__} {what} optimizer state "
+                                         f"({key} of {name}), which peers cannot average: use an "
+                                         "optimizer such as SGD, Adam or AdamW, or pass "
+                                         "average_moments=False.")
+
+
+def needs_sparse_gradients(optimizer: Optimizer) -> bool:
+    return isinstance(optimizer, torch.optim.SparseAdam)
+
+
+def _sparse_zeros(parameter: Tensor) -> Tensor:
+    """It has one row, because SparseAdam of PyTorch 1 fails on an empty gradient."""
+    first_row = torch.zeros_like(parameter)
+    first_row[:1] = 1
+    gradient = first_row.to_sparse(1)
+    gradient._values().zero_()
+    return gradient
+
+
+def _is_a(value: object, class_name: str) -> bool:
+    return any(kind.__name__ == class_name for kind in type(value).__mro__)
+
+
+def _update_accelerate(optimizer: Optimizer) -> None:
+    """With fp16, Accelerate keeps the step that prepare() saw, and would bypass the Trainer."""
+    accelerate: Any = sys.modules.get("accelerate.optimizer")
+    # Nothing leads from an optimizer to its wrapper.
+    for one in gc.get_objects() if accelerate else ():
+        is_wrapper = issubclass(type(one), accelerate.AcceleratedOptimizer)
+        if is_wrapper and vars(one).get("optimizer") is optimizer and one.scaler is not None:
+            one._optimizer_original_step_method = optimizer.step
+            one._optimizer_patched_step_method = accelerate.patch_optimizer_step(
+                one, optimizer.step)
+
+
+def _settings_of(group: dict[str, Any]) -> str:
+    words = []
+    for key in sorted(group, key=lambda key: (key != "lr", key)):
+        value = group[key]
+        if key in ("params", *_OF_SCHEDULERS) or isinstance(value, bool):
+            words += [key] if key in _SWITCHES and value else []
+            continue
+        values = value if isinstance(value, (tuple, list)) else [value]
+        if values and all(map(_is_number, values)):
+            words.append(f"{key}=" + ",".join(f"{float(one):.6g}" for one in values))
+    return " ".join(words)
+
+
+def _is_number(value: object) -> bool:
+    return value.numel() == 1 if isinstance(value, Tensor) else isinstance(value, numbers.Real)

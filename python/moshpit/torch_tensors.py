@@ -1,0 +1,127 @@
+"""Finds a module's tensors by names that all peers share, and copies them to and from vectors."""
+
+import functools
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+import torch
+from torch import Tensor
+from torch.nn import Module, UninitializedBuffer, UninitializedParameter
+
+from moshpit import Error
+from moshpit.layout import Entry
+
+# torch.compile and activation checkpointing add these, and need not be used on every peer.
+_WRAPPERS = ("_orig_mod", "_checkpoint_wrapped_module")
+
+
+class Buffer(NamedTuple):
+    tensor: Tensor
+    owner: Module
+    persistent: bool
+
+
+def modules_of(module: Module) -> Iterator[tuple[str, Module]]:
+    """Yields each submodule with its prefix, such as "layers.0."; a shared one several times."""
+    for path, owner in module.named_modules(remove_duplicate=False):
+        yield _prefix_of(path), owner
+
+
+@functools.cache
+def _prefix_of(path: str) -> str:
+    return "".join(f"{part}." for part in path.split(".") if part not in ("", *_WRAPPERS))
+
+
+def parameters_of(module: Module) -> dict[str, Tensor]:
+    """Returns them in the order of named_parameters(). A tied one has the least of its names."""
+    names: dict[Tensor, str] = {}
+    for prefix, owner in modules_of(module):
+        for key, tensor in owner._parameters.items():
+            if tensor is not None:
+                names[tensor] = min(prefix + key, names.get(tensor, prefix + key))
+    return {name: tensor for tensor, name in names.items()}
+
+
+def buffers_of(module: Module) -> dict[str, Buffer]:
+    """Lists a tensor once for each name, because to() unties buffers."""
+    return {prefix + key: Buffer(tensor, owner, key not in owner._non_persistent_buffers_set)
+            for prefix, owner in modules_of(module)
+            for key, tensor in owner._buffers.items() if tensor is not None}
+
+
+def entry_for(kind: str, name: str, tensor: Tensor) -> Entry:
+    return Entry(kind, name, tuple(tensor.shape), "complex" if tensor.is_complex() else "real")
+
+
+class Vector:
+    """A flat float32 tensor, and a view of it for each entry. It takes memory when written."""
+
+    def __init__(self, entries: Iterable[Entry]) -> None:
+        self.entries = list(entries)
+        lengths = [entry.length for entry in self.entries]
+        self.flat = torch.empty(sum(lengths), dtype=torch.float32, device="cpu")
+        self.array = self.flat.numpy()
+        self.views = {
+            entry.name: piece.view((*entry.shape, 2) if "complex" in entry.dtype else entry.shape)
+            for entry, piece in zip(self.entries, self.flat.split_with_sizes(lengths))}
+
+
+def as_real(tensor: Tensor) -> Tensor:
+    """Returns a complex tensor as pairs of floats, for reading."""
+    return torch.view_as_real(tensor.resolve_conj()) if tensor.is_complex() else tensor
+
+
+def assign(tensor: Tensor, values: Tensor) -> None:
+    """Overwrites a tensor with values of the shape of as_real(tensor)."""
+    if tensor.is_complex():
+        values = torch.complex(values[..., 0], values[..., 1])
+    is_expanded = any(step == 0 and size > 1 for step, size in zip(tensor.stride(), tensor.shape))
+    if is_expanded:
+        tensor.data = values.to(tensor.device, tensor.dtype, copy=True)
+    elif tensor.is_inference():
+        with torch.inference_mode():
+            tensor.copy_(values)
+    else:
+        tensor.copy_(values)
+
+
+def bytes_of(tensor: Tensor) -> Tensor:
+    flat = as_real(tensor.detach()).cpu().reshape(-1)
+    if flat.numel() == 0:
+        return torch.empty(0, dtype=torch.uint8, device="cpu")
+    if flat.stride() != (1,):
+        flat = flat.clone(memory_format=torch.contiguous_format)
+    return flat.view(torch.uint8)
+
+
+def dtype_name(dtype: torch.dtype) -> str:
+    return str(dtype).removeprefix("torch.")
+
+
+def dtype_named(name: str) -> torch.dtype:
+    dtype = vars(torch).get(name)
+    if not isinstance(dtype, torch.dtype):
+        raise Error("incompatible", f"The run has a tensor of dtype {name}, which this version of "
+                                    "PyTorch lacks: install the version of the run's first peer.")
+    return dtype
+
+
+def is_dense(tensor: Tensor) -> bool:
+    return tensor.layout == torch.strided and not tensor.is_quantized
+
+
+def check_has_values(name: str, tensor: Tensor) -> None:
+    if isinstance(tensor, (UninitializedParameter, UninitializedBuffer)):
+        raise Error("invalid_argument", f"{name} belongs to a lazy module and has no shape yet: "
+                                        "run one forward pass before you create the TorchModel.")
+    if tensor.is_meta:
+        raise Error("invalid_argument", f"{name} is on the meta device and has no values: load "
+                                        "the weights before you create the TorchModel.")
+
+
+def check_trainable(name: str, parameter: Tensor) -> None:
+    check_has_values(name, parameter)
+    if not is_dense(parameter) or parameter.element_size() == 1:
+        raise Error("invalid_argument", f"{name} is a sparse or 8-bit parameter, which peers "
+                                        "cannot average: make it a dense float32 or bfloat16 "
+                                        "tensor, or freeze it.")
