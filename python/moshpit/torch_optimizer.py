@@ -14,7 +14,7 @@ from torch.optim import Optimizer
 
 from moshpit import Error
 from moshpit.layout import OPTIMIZER, Entry
-from moshpit.torch_tensors import entry_for
+from moshpit.torch_tensors import as_real, entry_for
 
 _SETTINGS_LIMIT = 200  # bytes, as in TrainedModel.optimizer_settings()
 _SWITCHES = ("amsgrad", "centered", "maximize", "nesterov")  # others only choose a kernel
@@ -216,7 +216,7 @@ class WrappedOptimizer:
             for key, tensor in self._state_of(parameter, name).items():
                 if key == "step":
                     tensor.zero_()
-                elif tensor.any():
+                elif as_real(tensor).any():
                     for one in new:
                         self.inner.state.pop(one, None)
                     raise self._cannot_average("starts with non-zero", name, key)

@@ -117,6 +117,11 @@ class Optimizers(Runs):
         self.assertEqual(trained.optimizer_settings(),
                          "lr=0.05 betas=0.9,0.999 eps=1e-08 weight_decay=0.01")
 
+    def test_peers_with_different_learning_rates_are_warned(self):
+        both = [wrap(nn.Linear(4, 1), lr=lr) for lr in (0.01, 0.02)]
+        with self.assertWarnsRegex(moshpit.TrainingWarning, "lr=0.0[12].*lr=0.0[12]"):
+            self.train_pair(both, "collective")
+
     def test_momentum_that_a_scheduler_adds_is_sent_or_named(self):
         early, late = wrap(nn.Linear(4, 1)), wrap(nn.Linear(4, 1))
         torch.optim.lr_scheduler.OneCycleLR(early.optimizer, 0.1, 10)
