@@ -46,18 +46,22 @@ struct Checkpoint {
 // than is kept, an old one goes first. ErrorCode::io with a sentence, and the newest whole one of
 // before is then still there; invalid_argument if no run can have such a plan, if `keep` is 0, if
 // sections or notes are more or longer than said, or if what Trainer::checkpoint() gave has
-// diverged.
+// NaN or infinite values, or has diverged at the step of the last good checkpoint.
+// If the parameters (in the section "state") or the note "loss" rise far above those of earlier
+// checkpoints, the last good one stays as one of `keep`: the folder then has at most max(keep, 3).
+// The first save of a run that resumed from it removes the diverged ones, and renames the newest of
+// them to diverged.checkpoint.
 Result<std::string> save_checkpoint(const std::string& folder, const Checkpoint& checkpoint,
                                     std::size_t keep);
 
 struct LoadedCheckpoint {
   Checkpoint checkpoint;
   std::string file;
-  std::vector<std::string> skipped;  // a sentence for each newer one that cannot be used
+  std::vector<std::string> skipped;  // warnings: corrupt newer files, and a divergence
 };
 
-// The checkpoint of the greatest step in the folder that is whole. ErrorCode::io if there is none,
-// with what is wrong with those that are there.
+// The checkpoint of the greatest step in the folder that is whole or, if that one has diverged, the
+// last good one. ErrorCode::io if there is none, with what is wrong with those that are there.
 Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder);
 
 // One file. ErrorCode::io if it cannot be read, bad_data if it is not whole or no checkpoint.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <bit>
+#include <charconv>
+#include <fmt/format.h>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -17,9 +19,17 @@ namespace {
 
 // The file: this mark, u64 length of the header, the header, its SHA-256, the values of the
 // sections. All numbers are little-endian.
-constexpr std::string_view mark = "moshpit checkpoint 1\n";
-// A thousand sections and notes of the longest text are less.
+constexpr std::string_view mark = "moshpit checkpoint 2\n";
+constexpr std::string_view mark_of_version_1 = "moshpit checkpoint 1\n";
+constexpr std::string_view mark_of_any_version = "moshpit checkpoint ";
+// A thousand sections and notes of the longest text, and a plan with the longest layout, are less.
 constexpr std::uint64_t header_limit = 256u << 20;
+static_assert(3 * checkpoint_parts_limit * checkpoint_text_limit + 2 * layout_limit < header_limit);
+
+// Files of version 1 must be read whole to be judged, so only the newest are.
+constexpr std::size_t version_1_files_judged = 16;
+// The newest checkpoint of the latest diverged attempt, in case the verdict was wrong.
+constexpr const char* set_aside = "diverged.checkpoint";
 
 // "step-000000000042.checkpoint": in the order of their names checkpoints are in that of their
 // steps.
@@ -41,6 +51,14 @@ bool is_name(std::string_view name) {
   const std::string_view number = name.substr(prefix.size(), digits);
   return name.starts_with(prefix) && name.ends_with(suffix) &&
          std::ranges::all_of(number, [](char c) { return c >= '0' && c <= '9'; });
+}
+
+std::optional<std::uint64_t> step_in(std::string_view name) {
+  if (!is_name(name)) return std::nullopt;
+  std::uint64_t step = 0;
+  const char* number = name.data() + prefix.size();
+  if (std::from_chars(number, number + digits, step).ec != std::errc()) return std::nullopt;
+  return step;
 }
 
 bool is_unfinished(std::string_view name) {
@@ -101,8 +119,10 @@ CheckpointHeader header_of(const Checkpoint& checkpoint) {
   return header;
 }
 
-Bytes beginning_of(const Checkpoint& checkpoint) {
-  const Bytes header = encode(header_of(checkpoint));
+Bytes beginning_of(const Checkpoint& checkpoint, const HealthRecord& health) {
+  CheckpointHeader content = header_of(checkpoint);
+  content.health = health;
+  const Bytes header = encode(content);
   Bytes out = to_bytes(mark);
   append_little_endian<std::uint64_t>(out, header.size());
   append(out, header);
@@ -120,8 +140,12 @@ Result<Beginning> read_beginning(FileSystem::Reader& reader, const std::string& 
   Bytes start(mark.size() + 8);
   if (reader.size() < start.size()) return damaged(file, "it is too short");
   if (auto done = reader.read(start); !done) return done.error();
-  if (as_text(start).substr(0, mark.size()) != mark) {
+  const std::string_view text = as_text(start);
+  if (!text.starts_with(mark_of_any_version)) {
     return damaged(file, "it does not start with moshpit's checkpoint signature");
+  }
+  if (!text.starts_with(mark) && !text.starts_with(mark_of_version_1)) {
+    return damaged(file, "its format is unknown, so try a newer version of moshpit");
   }
   const auto size = read_little_endian<std::uint64_t>(ByteView(start).subspan(mark.size()));
   const std::uint64_t rest = reader.size() - start.size();
@@ -150,6 +174,35 @@ bool is_as_long_as_it_says(const Beginning& file) {
     elements += section.elements;
   }
   return elements * sizeof(float) == file.bytes_behind;
+}
+
+std::optional<CheckpointHeader> read_header(FileSystem& files, const std::string& file) {
+  auto reader = files.open(file);
+  if (!reader) return std::nullopt;
+  auto beginning = read_beginning(**reader, file);
+  if (!beginning) return std::nullopt;
+  return std::move(beginning->header);
+}
+
+Error overwrites_last_good(const Verdict& verdict, const std::string& file) {
+  return Error(ErrorCode::invalid_argument,
+               fmt::format("The checkpoint was not saved because training has diverged ({}), and "
+                           "it would replace the last good one, {}.",
+                           verdict.reason, file));
+}
+
+std::string warning_of(const Verdict& verdict, const std::string& file, const std::string& good) {
+  if (verdict.health == Health::diverged) {
+    return fmt::format(
+        "Training has diverged in {} ({}), so the last good checkpoint is loaded instead: {}. "
+        "Resume with a lower learning rate. To load the newer one anyway, move the good one out of "
+        "the folder.",
+        file, verdict.reason, good);
+  }
+  return fmt::format(
+      "Training may be diverging in {} ({}). To go back to the last good checkpoint, {}, move the "
+      "newer ones out of the folder.",
+      file, verdict.reason, good);
 }
 
 }  // namespace
@@ -191,10 +244,18 @@ Result<std::string> CheckpointFolder::save(const Checkpoint& checkpoint, std::si
   if (auto problem = divergence_in(checkpoint)) return *std::move(problem);
   if (auto done = files_.make_folder(folder_); !done) return done.error();
   if (auto done = remove_unfinished(); !done) return done.error();
+  const auto stored = survey(&checkpoint);
+  if (!stored) return stored.error();
+  const Retention retention(*stored, checkpoint.run,
+                            measures_of(checkpoint, parameters_in(checkpoint)));
+  const DivergenceWatch& watch = retention.watch();
   const std::string name = name_for(checkpoint.step);
+  if (retention.overwrites_last_good()) return overwrites_last_good(watch.verdict(), path(name));
   const std::string temporary = path(name + std::string(unfinished));
-  auto written = write(temporary, checkpoint);
-  if (!written && make_room()) written = write(temporary, checkpoint);
+  auto written = write(temporary, checkpoint, watch.record());
+  if (!written && make_room(*stored, watch.protected_steps())) {
+    written = write(temporary, checkpoint, watch.record());
+  }
   if (written) written = files_.rename(temporary, path(name));
   if (!written) {
     // Room for others, now; if that fails too, the next save does it.
@@ -202,7 +263,7 @@ Result<std::string> CheckpointFolder::save(const Checkpoint& checkpoint, std::si
     return written.error();
   }
   if (auto done = files_.sync_folder(folder_); !done) return done.error();
-  if (auto done = remove_old(name, keep); !done) return done.error();
+  if (auto done = remove_old(retention, keep); !done) return done.error();
   return path(name);
 }
 
@@ -216,20 +277,66 @@ Result<void> CheckpointFolder::remove_unfinished() {
   return {};
 }
 
-// The newest whole one stays: if this save comes to nothing too, it is all there is.
-bool CheckpointFolder::make_room() {
-  const auto newest = load_newest();
+std::string CheckpointFolder::file_of(std::uint64_t step) const { return path(name_for(step)); }
+
+// Reads only headers, unless the newest file, or the one that `next` follows, is of version 1.
+Result<std::vector<StoredCheckpoint>> CheckpointFolder::survey(const Checkpoint* next) {
   const auto names = files_.names_in(folder_);
-  if (!newest || !names) return false;
-  const auto oldest = std::ranges::find_if(
-      *names, [&](const std::string& name) { return is_name(name) && path(name) != newest->file; });
-  return oldest != names->end() && files_.remove(path(*oldest)).ok();
+  if (!names) return names.error();
+  std::vector<StoredCheckpoint> stored;
+  std::set<std::uint64_t> steps;
+  std::size_t unjudged = 0;  // so many files lead up to the last one of version 1 that matters
+  for (const std::string& name : *names) {
+    const auto step = step_in(name);
+    if (!step) continue;
+    steps.insert(*step);
+    stored.push_back({*step});
+    const auto header = read_header(files_, path(name));
+    if (!header || (next && header->checkpoint.plan.elements != next->plan.elements)) continue;
+    stored.back().run = header->checkpoint.run;
+    if (header->health) stored.back().watch.emplace(*header->health);
+    if (!header->health) unjudged = stored.size();
+    if (header->health && (!next || *step <= next->step)) unjudged = 0;
+  }
+  const std::span<StoredCheckpoint> old = std::span(stored).first(unjudged);
+  judge_version_1(old.last(std::min(unjudged, version_1_files_judged)), next);
+  for (StoredCheckpoint& one : stored) {
+    if (one.watch) one.watch->forget_all_but(steps);
+  }
+  return stored;
 }
 
-Result<void> CheckpointFolder::write(const std::string& file, const Checkpoint& checkpoint) {
+void CheckpointFolder::judge_version_1(std::span<StoredCheckpoint> stored, const Checkpoint* next) {
+  DivergenceWatch watch;
+  for (StoredCheckpoint& one : stored) {
+    if (one.watch) continue;
+    const auto old = read_checkpoint(files_, file_of(one.step));
+    if (!old || (next && old->plan.elements != next->plan.elements)) continue;
+    watch.add(measures_of(*old, parameters_in(next ? *next : *old)));
+    one.watch = watch;
+  }
+}
+
+// The newest whole one stays, or else the last good one: if this save comes to nothing too, it is
+// all there is.
+bool CheckpointFolder::make_room(const std::vector<StoredCheckpoint>& stored,
+                                 const std::set<std::uint64_t>& spared) {
+  if (files_.remove(path(set_aside))) return true;
+  const auto newest = load_from(stored);
+  if (!newest) return false;
+  const bool has_good = std::ranges::any_of(
+      spared, [&](std::uint64_t step) { return read_checkpoint(files_, file_of(step)).ok(); });
+  const auto oldest = std::ranges::find_if(stored, [&](const StoredCheckpoint& one) {
+    return !spared.contains(one.step) && (has_good || file_of(one.step) != newest->file);
+  });
+  return oldest != stored.end() && files_.remove(file_of(oldest->step)).ok();
+}
+
+Result<void> CheckpointFolder::write(const std::string& file, const Checkpoint& checkpoint,
+                                     const HealthRecord& health) {
   auto writer = files_.create(file);
   if (!writer) return writer.error();
-  if (auto done = (*writer)->write(beginning_of(checkpoint)); !done) return done.error();
+  if (auto done = (*writer)->write(beginning_of(checkpoint, health)); !done) return done.error();
   for (const Checkpoint::Section& section : checkpoint.sections) {
     const ByteView bytes = std::as_bytes(std::span(section.values));
     if (auto done = (*writer)->write(bytes); !done) return done.error();
@@ -238,26 +345,53 @@ Result<void> CheckpointFolder::write(const std::string& file, const Checkpoint& 
 }
 
 // Never the one that was just written: it may be older than others that are spoilt.
-Result<void> CheckpointFolder::remove_old(const std::string& newest, std::size_t keep) {
-  auto names = files_.names_in(folder_);
+Result<void> CheckpointFolder::remove_old(const Retention& retention, std::size_t keep) {
+  const auto names = files_.names_in(folder_);
   if (!names) return names.error();
-  std::erase_if(*names, [&](const std::string& name) { return !is_name(name) || name == newest; });
-  for (std::size_t i = 0; i + keep <= names->size(); ++i) {
-    if (auto done = files_.remove(path((*names)[i])); !done) return done.error();
+  std::vector<std::uint64_t> steps = retention.abandoned();
+  const auto aside = steps.empty() ? std::nullopt : std::optional(steps.back());
+  for (const std::uint64_t step : retention.surplus(keep)) steps.push_back(step);
+  for (const std::uint64_t step : steps) {
+    if (!std::ranges::binary_search(*names, name_for(step))) continue;  // it has made room
+    const std::string file = file_of(step);
+    auto done = step == aside ? files_.rename(file, path(set_aside)) : files_.remove(file);
+    if (!done) return done.error();
   }
   return {};
 }
 
 Result<LoadedCheckpoint> CheckpointFolder::load_newest() {
-  auto names = files_.names_in(folder_);
-  if (!names) return names.error();
-  std::erase_if(*names, [](const std::string& name) { return !is_name(name); });
+  auto stored = survey(nullptr);
+  if (!stored) return stored.error();
+  auto loaded = load_from(*stored);
+  if (loaded) return loaded;
+  // A diverged checkpoint is better than none.
+  for (StoredCheckpoint& one : *stored) one.watch.reset();
+  auto any = load_from(*stored);
+  if (any)
+    any->skipped.push_back("Training has diverged in " + any->file +
+                           ", but no earlier checkpoint is valid.");
+  return any;
+}
+
+Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredCheckpoint>& stored) {
   LoadedCheckpoint loaded;
-  for (auto name = names->rbegin(); name != names->rend(); ++name) {
-    auto checkpoint = read_checkpoint(files_, path(*name));
+  std::optional<std::uint64_t> last_good;
+  for (auto one = stored.rbegin(); one != stored.rend(); ++one) {
+    if (last_good && one->step > *last_good) continue;
+    const std::string file = file_of(one->step);
+    const Verdict verdict = one->verdict();
+    if (verdict.health != Health::good && verdict.last_good_step < one->step) {
+      loaded.skipped.push_back(warning_of(verdict, file, file_of(verdict.last_good_step)));
+      if (verdict.health == Health::diverged) {
+        last_good = verdict.last_good_step;
+        continue;
+      }
+    }
+    auto checkpoint = read_checkpoint(files_, file);
     if (checkpoint) {
       loaded.checkpoint = *std::move(checkpoint);
-      loaded.file = path(*name);
+      loaded.file = file;
       return loaded;
     }
     loaded.skipped.push_back(checkpoint.error().message());
@@ -265,6 +399,14 @@ Result<LoadedCheckpoint> CheckpointFolder::load_newest() {
   std::string why = "There is no valid checkpoint in " + folder_ + ".";
   for (const std::string& sentence : loaded.skipped) why += " " + sentence;
   return Error(ErrorCode::io, why);
+}
+
+std::optional<Divergence> CheckpointFolder::divergence() {
+  const auto stored = survey(nullptr);
+  if (!stored || stored->empty()) return std::nullopt;
+  const Verdict verdict = stored->back().verdict();
+  if (verdict.health != Health::diverged) return std::nullopt;
+  return Divergence{verdict.reason, file_of(verdict.last_good_step)};
 }
 
 Result<std::string> save_checkpoint(const std::string& folder, const Checkpoint& checkpoint,

@@ -5,20 +5,28 @@
 // give it its name, and wait until that is on the disk; only then remove older ones. What a stopped
 // save left behind is removed before the next one begins, so that it fills no disk. Where writing
 // fails, as on a full disk, an old one goes and all is written once more: the newest whole one
-// stays.
+// stays. Retention decides which files go.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "checkpoint/divergence.hpp"
 #include "checkpoint/file_system.hpp"
+#include "checkpoint/retention.hpp"
 #include "moshpit/checkpoint.hpp"
 
 namespace moshpit {
 
-// What Training::state() gives.
-inline constexpr auto state_section = "state";
+struct Divergence {
+  std::string reason;
+  std::string last_good_file;  // which load_newest() takes
+};
 
 class CheckpointFolder {
  public:
@@ -28,12 +36,21 @@ class CheckpointFolder {
 
   Result<std::string> save(const Checkpoint& checkpoint, std::size_t keep);
   Result<LoadedCheckpoint> load_newest();
+  // Empty unless the newest checkpoint has diverged.
+  std::optional<Divergence> divergence();
 
  private:
   Result<void> remove_unfinished();
-  bool make_room();
-  Result<void> write(const std::string& file, const Checkpoint& checkpoint);
-  Result<void> remove_old(const std::string& newest, std::size_t keep);
+  // `next`: the checkpoint that is about to be saved, if any.
+  Result<std::vector<StoredCheckpoint>> survey(const Checkpoint* next);
+  void judge_version_1(std::span<StoredCheckpoint> stored, const Checkpoint* next);
+  Result<LoadedCheckpoint> load_from(const std::vector<StoredCheckpoint>& stored);
+  bool make_room(const std::vector<StoredCheckpoint>& stored,
+                 const std::set<std::uint64_t>& spared);
+  Result<void> write(const std::string& file, const Checkpoint& checkpoint,
+                     const HealthRecord& health);
+  Result<void> remove_old(const Retention& retention, std::size_t keep);
+  std::string file_of(std::uint64_t step) const;
   std::string path(const std::string& name) const { return folder_ + "/" + name; }
 
   FileSystem& files_;

@@ -22,6 +22,32 @@ bool within_limits(const wire::CheckpointHeader& message) {
   return true;
 }
 
+void put_sample(const Trend::Sample& sample, wire::CheckpointSample& message) {
+  message.set_step(sample.step);
+  message.set_value(sample.value);
+}
+
+void put_trend(const Trend& trend, wire::CheckpointTrend& message) {
+  message.set_health(static_cast<std::uint32_t>(trend.health));
+  put_sample(trend.latest, *message.mutable_latest());
+  if (trend.last_good) put_sample(*trend.last_good, *message.mutable_last_good());
+  if (trend.best) message.set_best(*trend.best);
+  message.set_suspect_for(trend.suspect_for);
+}
+
+std::optional<Trend> trend_from(const wire::CheckpointTrend& message) {
+  if (message.health() > static_cast<std::uint32_t>(Health::diverged)) return std::nullopt;
+  Trend trend;
+  trend.health = static_cast<Health>(message.health());
+  trend.latest = {message.latest().step(), message.latest().value()};
+  if (message.has_last_good()) {
+    trend.last_good = Trend::Sample{message.last_good().step(), message.last_good().value()};
+  }
+  if (message.has_best()) trend.best = message.best();
+  trend.suspect_for = message.suspect_for();
+  return trend;
+}
+
 }  // namespace
 
 Bytes encode(const CheckpointHeader& header) {
@@ -41,6 +67,10 @@ Bytes encode(const CheckpointHeader& header) {
     wire::CheckpointNote& note = *message.add_notes();
     note.set_name(name);
     note.set_value(value);
+  }
+  if (header.health) {
+    put_trend(header.health->size, *message.mutable_size());
+    put_trend(header.health->loss, *message.mutable_loss());
   }
   return serialise(message);
 }
@@ -65,6 +95,10 @@ std::optional<CheckpointHeader> decode_checkpoint_header(ByteView bytes) {
   for (const wire::CheckpointNote& note : message.notes()) {
     header.checkpoint.notes.emplace_back(note.name(), note.value());
   }
+  const auto size = trend_from(message.size());
+  const auto loss = trend_from(message.loss());
+  if (!size || !loss) return std::nullopt;
+  if (message.has_size()) header.health = HealthRecord{*size, *loss};
   return header;
 }
 

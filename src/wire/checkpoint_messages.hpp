@@ -10,6 +10,7 @@
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
 #include "moshpit/checkpoint.hpp"
+#include "wire/checkpoint_health.hpp"
 
 namespace moshpit {
 
@@ -19,7 +20,8 @@ struct CheckpointHeader {
     std::uint64_t elements = 0;
     Digest digest{};
   };
-  std::vector<Section> sections;  // of those
+  std::vector<Section> sections;       // of those
+  std::optional<HealthRecord> health;  // format version 1 has none
 };
 
 inline constexpr std::size_t checkpoint_parts_limit = 1000;  // sections; notes

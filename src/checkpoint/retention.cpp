@@ -1,0 +1,66 @@
+#include "checkpoint/retention.hpp"
+
+#include <algorithm>
+
+namespace moshpit {
+namespace {
+
+Verdict newest_verdict(const std::vector<StoredCheckpoint>& stored) {
+  for (auto one = stored.rbegin(); one != stored.rend(); ++one) {
+    if (one->watch) return one->verdict();
+  }
+  return {};
+}
+
+// The newest of the same run, or else of the run that this one was resumed from.
+DivergenceWatch watch_before(const std::vector<StoredCheckpoint>& stored, const RunId& run,
+                             std::uint64_t step) {
+  DivergenceWatch watch;
+  bool is_own = false;
+  for (const StoredCheckpoint& one : stored) {
+    if (!one.watch || one.step > step || (is_own && one.run != run)) continue;
+    watch = *one.watch;
+    is_own = one.run == run;
+  }
+  return watch;
+}
+
+}  // namespace
+
+Retention::Retention(const std::vector<StoredCheckpoint>& stored, const RunId& run,
+                     const Measures& measures)
+    : step_(measures.step) {
+  const Verdict newest = newest_verdict(stored);
+  for (const StoredCheckpoint& one : stored) {
+    const bool is_bad = newest.health == Health::diverged && one.step > newest.last_good_step;
+    if (!is_bad || (one.run == run && one.step <= step_)) {
+      others_.push_back(one);
+    } else if (one.step != step_) {
+      abandoned_.push_back(one.step);
+    }
+  }
+  watch_ = watch_before(others_, run, step_);
+  watch_.add(measures);
+  std::erase_if(others_, [this](const StoredCheckpoint& one) { return one.step == step_; });
+}
+
+bool Retention::overwrites_last_good() const {
+  const Verdict verdict = watch_.verdict();
+  return verdict.health == Health::diverged && verdict.last_good_step == step_;
+}
+
+std::vector<std::uint64_t> Retention::surplus(std::size_t keep) const {
+  const std::set<std::uint64_t> spared = watch_.protected_steps();
+  std::vector<std::uint64_t> steps;
+  for (const bool diverged : {true, false}) {  // a diverged file goes before any other
+    for (const StoredCheckpoint& one : others_) {
+      const bool is_its_turn = (one.verdict().health == Health::diverged) == diverged;
+      if (is_its_turn && !spared.contains(one.step)) steps.push_back(one.step);
+    }
+  }
+  const std::size_t files = others_.size() + 1;
+  steps.resize(std::min(steps.size(), files - std::min(files, keep)));
+  return steps;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,49 @@
+// Retention: which checkpoints of a folder a new one continues, and which it replaces. Pure.
+//
+// The new checkpoint and the last good one before a divergence always stay. They count towards
+// `keep`, and the newest of the others fill what is left, so a folder has at most max(keep, 3).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "checkpoint/divergence.hpp"
+#include "moshpit/ids.hpp"
+
+namespace moshpit {
+
+struct StoredCheckpoint {
+  std::uint64_t step = 0;
+  RunId run{};
+  std::optional<DivergenceWatch> watch{};  // empty if the file cannot be judged
+
+  Verdict verdict() const { return watch ? watch->verdict() : Verdict(); }
+};
+
+class Retention {
+ public:
+  // Requires: `stored` is ordered by step.
+  Retention(const std::vector<StoredCheckpoint>& stored, const RunId& run,
+            const Measures& measures);
+
+  // Has judged the new checkpoint.
+  const DivergenceWatch& watch() const { return watch_; }
+  // The new checkpoint has diverged, and has the file name of the last good one.
+  bool overwrites_last_good() const;
+  // The steps of a diverged attempt that the run has gone back from, oldest first. They must go,
+  // or they would be taken for newer than the resumed run's checkpoints.
+  const std::vector<std::uint64_t>& abandoned() const { return abandoned_; }
+  // The other steps to remove once the new checkpoint is on the disk.
+  std::vector<std::uint64_t> surplus(std::size_t keep) const;
+
+ private:
+  std::uint64_t step_;
+  DivergenceWatch watch_;
+  std::vector<std::uint64_t> abandoned_;
+  std::vector<StoredCheckpoint> others_;
+};
+
+}  // namespace moshpit
