@@ -9,6 +9,7 @@
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "app/commands/commands.hpp"
 #include "app/commands/join.hpp"
@@ -73,6 +74,29 @@ int start_training(const RunOptions& options, std::optional<Checkpoint> from, co
                    output, interrupt);
 }
 
+// A run that has diverged needs a lower learning rate, or a stricter check of the updates.
+void change_on_resume(RunPlan& plan, RunSettings& settings, const ParticipationOptions& options,
+                      const Output& output) {
+  const auto change = [&](const std::string& name, double& value, double wanted) {
+    if (options.command->count("--" + name) == 0 || value == wanted) return;
+    output.say(fmt::format("--{} changes from {} to {}, also for the peers that join.",
+                           preferred_name(name), value, wanted));
+    value = wanted;
+  };
+  change("rate", settings.rate, options.settings.rate);
+  plan.settings = to_text(settings);
+  const RunPlan asked = with_options(plan, options.plan);
+  for (const PlanOption& one : plan_options()) {
+    if (!one.changed_by_resume) continue;
+    if (one.counts_in(plan.mode)) {
+      change(one.name, plan.*one.changed_by_resume, asked.*one.changed_by_resume);
+    } else if (options.command->count("--" + one.name) > 0) {
+      output.say(fmt::format("--{} is ignored: the checkpoint's mode is {}.",
+                             preferred_name(one.name), name_of(plan.mode)));
+    }
+  }
+}
+
 int resume_run(RunOptions options, const Output& output, const Interrupt& interrupt) {
   std::error_code unknown;
   if (!std::filesystem::is_directory(options.resume, unknown)) {
@@ -83,21 +107,23 @@ int resume_run(RunOptions options, const Output& output, const Interrupt& interr
   }
   auto loaded = load_newest_checkpoint(options.resume);
   if (!loaded) return output.fail(loaded.error());
-  for (const std::string& skipped : loaded->skipped) output.say(skipped);
+  for (const std::string& skipped : loaded->skipped) output.warn(skipped);
   auto settings = run_settings_from(loaded->checkpoint.plan.settings);
   if (!settings) return output.fail(settings.error());
-  const std::string conflict = difference(*settings, options.participation.settings,
-                                          settings_given(*options.participation.command));
+  std::vector<std::string> fixed = settings_given(*options.participation.command);
+  std::erase(fixed, "rate");
+  const std::string conflict = difference(*settings, options.participation.settings, fixed);
   if (!conflict.empty()) {
     return output.fail(Error(
         ErrorCode::incompatible,
         "The checkpoint's " + conflict + ". Remove your setting to resume with the checkpoint's."));
   }
-  const RunPlan& plan = loaded->checkpoint.plan;
+  RunPlan& plan = loaded->checkpoint.plan;
   output.say(
       fmt::format("Resuming from averaging step {} of {}, with its settings: mode {}, grid {}. "
                   "This starts a new run; if other peers are still training, join them instead.",
                   loaded->checkpoint.step, loaded->file, name_of(plan.mode), plan.grid.text()));
+  change_on_resume(plan, *settings, options.participation, output);
   if (options.participation.training.checkpoints == options.resume) output.say(old_ones_go);
   options.participation.settings = *std::move(settings);
   return start_training(options, std::move(loaded->checkpoint), output, interrupt);
@@ -238,7 +264,8 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
       ->check(CLI::Range(1, 1'000'000'000));
   declare_plan_options(command, options.participation.plan);
   command.add_option("--resume", options.resume,
-                     "Resume from the newest checkpoint in this folder, with its settings. New "
+                     "Resume from the newest good checkpoint in this folder, with its settings; "
+                     "only --steps, --lr, --outer-lr and --outlier-factor may change. New "
                      "checkpoints go there too, unless you pass --checkpoints");
   command
       .add_option(spellings("wait-for"), options.wait_for,

@@ -26,6 +26,12 @@ TEST(Run, AQuickDeviceTrainsOnWhileOthersAverage) {
   EXPECT_EQ(plan_of("--period-seconds 10 --mode outer").overlap, 0u);
 }
 
+TEST(Run, PutsTheOutlierFactorIntoThePlan) {
+  EXPECT_EQ(plan_of("--period 8").outlier_factor, RunPlan().outlier_factor);
+  EXPECT_EQ(plan_of("--outlier-factor 0").outlier_factor, 0);
+  EXPECT_EQ(plan_of("--outlier-factor 5").outlier_factor, 5);
+}
+
 TEST(Run, BeginsOnAGridForThoseWhomItWaitsFor) {
   const auto grid_of = [](const std::string& words) {
     CLI::App command;

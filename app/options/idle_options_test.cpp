@@ -40,7 +40,7 @@ TEST(IdleOptions, ThoseOfAnotherModelOrOptimizer) {
 }
 
 TEST(IdleOptions, ThoseOfAPlanThatIsMade) {
-  EXPECT_EQ(idle("--resume folder --grid 4x4 --steps 100 --augment no"),
+  EXPECT_EQ(idle("--resume folder --grid 4x4 --steps 100 --augment no --outer-lr 0.1"),
             std::vector<std::string>{
                 "--grid is ignored: a resumed run keeps the checkpoint's settings."});
 }

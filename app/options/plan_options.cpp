@@ -37,6 +37,17 @@ std::string period_seconds_of(const RunPlan& plan) {
   return fmt::format("{}", seconds(plan.period_time));
 }
 
+CLI::Validator factor_or_zero() {
+  const auto complaint = [](const std::string& text) {
+    double number = 0;
+    const bool fits =
+        CLI::detail::lexical_cast(text, number) && (number == 0 || (number > 1 && number <= 1e30));
+    return fits ? std::string()
+                : fmt::format("'{}' is neither 0 nor a number above 1, up to 1e30", text);
+  };
+  return CLI::Validator(complaint, "0, or above 1");
+}
+
 }  // namespace
 
 bool PlanOption::counts_in(TrainingMode mode) const {
@@ -57,8 +68,12 @@ const std::vector<PlanOption>& plan_options() {
       {"target-batch", {collective}, number_of<&RunPlan::target_batch>},
       {"state-every", {collective, outer}, number_of<&RunPlan::state_every>},
       {"state-codec", {collective, outer}, word_of<&RunPlan::state_codec>},
-      {"outer-rate", {outer}, number_of<&RunPlan::outer_rate>},
+      {"outer-rate", {outer}, number_of<&RunPlan::outer_rate>, &RunPlan::outer_rate},
       {"outer-momentum", {outer}, number_of<&RunPlan::outer_momentum>},
+      {"outlier-factor",
+       {moshpit_sgd, collective, outer},
+       number_of<&RunPlan::outlier_factor>,
+       &RunPlan::outlier_factor},
   };
   return all;
 }
@@ -117,6 +132,12 @@ void declare_plan_options(CLI::App& command, PlanOptions& options) {
       .add_option("--seed", options.seed, "Random seed for the initial weights and the data order")
       ->capture_default_str();
   declare_codec(command, options.codec);
+  command
+      .add_option("--outlier-factor", options.outlier_factor,
+                  "Leave out an update whose norm is this many times the other peers' and the "
+                  "run's recent ones. 0 turns the check off")
+      ->capture_default_str()
+      ->check(factor_or_zero());
 }
 
 RunPlan with_options(RunPlan plan, const PlanOptions& options) {
@@ -132,6 +153,7 @@ RunPlan with_options(RunPlan plan, const PlanOptions& options) {
   plan.state_every = options.state_every;
   plan.outer_rate = options.outer_rate;
   plan.outer_momentum = options.outer_momentum;
+  plan.outlier_factor = options.outlier_factor;
   plan.seed = options.seed;
   return plan;
 }

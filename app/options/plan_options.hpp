@@ -23,6 +23,7 @@ struct PlanOptions {
   std::uint32_t state_every = 16;
   double outer_rate = 0.7;
   double outer_momentum = RunPlan().outer_momentum;
+  double outlier_factor = RunPlan().outlier_factor;
   std::uint64_t seed = 1;
   Codec codec = Codec::fp32;
   Codec state_codec = Codec::fp32;
@@ -33,6 +34,7 @@ struct PlanOption {
   std::string name;
   std::vector<TrainingMode> modes;  // in which it says something
   std::string (*text_in)(const RunPlan& plan);
+  double RunPlan::*changed_by_resume = nullptr;  // the field, if --resume may change it
 
   bool counts_in(TrainingMode mode) const;
 };

@@ -31,6 +31,11 @@ void Output::say(const std::string& sentence) const {
   if (!json_) print(sentence + "\n");
 }
 
+void Output::warn(const std::string& sentence) const {
+  event({{"event", "warning"}, {"message", sentence}});
+  say("Warning: " + sentence);
+}
+
 int Output::fail(const Error& error) const {
   event({{"event", "error"}, {"message", error.message()}});
   write(stderr, "moshpit: " + error.message() + "\n");

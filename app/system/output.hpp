@@ -17,6 +17,8 @@ class Output {
   bool json() const { return json_; }
   void event(const nlohmann::json& line) const;
   void say(const std::string& sentence) const;
+  // For a person and for a machine.
+  void warn(const std::string& sentence) const;
 
   // Returns the program's exit code for it: 2 if what the caller asks for is impossible, else 1.
   int fail(const Error& error) const;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 namespace moshpit {
 
@@ -10,9 +11,11 @@ class Losses {
  public:
   void add(double loss);
 
-  // A running mean over the latest batches.
+  // A running mean over the latest batches. It leaves out single losses that are not finite.
   double recent() const { return recent_; }
-  // One of the latest was no number: parameters of now would take the place of what is good.
+  // The same, once it rests on enough batches to judge a checkpoint by.
+  std::optional<double> smoothed() const;
+  // Several recent losses in a row were not finite: the parameters are not worth keeping.
   bool diverge() const { return diverged_for_ > 0; }
 
   // Of the batches since the latest averaging step.
@@ -24,6 +27,7 @@ class Losses {
   double recent_ = 0;
   std::uint64_t remembered_ = 0;    // batches in that mean
   std::uint64_t diverged_for_ = 0;  // still, in batches
+  std::uint64_t bad_in_a_row_ = 0;
   std::uint64_t batches_ = 0;
   double sum_ = 0;
 };

@@ -11,6 +11,7 @@
 
 #include "app/training/assembly.hpp"
 #include "app/training/awaited_run.hpp"
+#include "app/training/divergence_teller.hpp"
 #include "app/training/download_teller.hpp"
 #include "app/training/local_batches.hpp"
 #include "app/training/losses.hpp"
@@ -45,10 +46,12 @@ constexpr const char* state_is_lost =
 constexpr const char* run_is_over =
     "This run has already finished. Start a new one with 'moshpit run'.";
 constexpr const char* diverged_here =
-    "Training has diverged: the loss is NaN or infinite. Start again with a lower --lr, or resume "
-    "from the last checkpoint if there is one.";
+    "Training has diverged: the loss is NaN or infinite. Start again with a lower --lr, or pass "
+    "one to "
+    "'moshpit run --resume DIR' if there is a checkpoint.";
 constexpr const char* nothing_is_saved =
-    "Nothing was saved, because a recent loss was NaN or infinite. Resume from the last checkpoint "
+    "Nothing was saved, because recent losses were NaN or infinite. Resume from the last "
+    "checkpoint "
     "if there is one.";
 
 Error diverged() { return Error(ErrorCode::bad_data, diverged_here); }
@@ -65,7 +68,8 @@ class LocalWork {
         trainer_(std::move(trainer)),
         batches_(peer, assignment, options, trainer_, output, interrupt),
         files_(options, trainer_, *assignment.learner),
-        teller_(peer, trainer_, batches_.size(), options, isolation, output) {}
+        teller_(peer, trainer_, batches_.size(), options, isolation, output),
+        divergence_(peer.id().text(), options, output) {}
 
   bool finished() const { return trainer_.finished(); }
   bool has_data() const { return batches_.has_data(); }
@@ -82,8 +86,12 @@ class LocalWork {
     note_loss(*loss);
     const auto applied = trainer_.after_batch(batches_.size());
     teller_.tell_rounds();
+    tell_warnings();
     for (const StepReport& report : applied) step_settled(report);
-    if (files_.checkpoint_is_due() && is_worth_keeping()) write_checkpoint();
+    // A checkpoint of the risen loss makes the folder protect the last good one.
+    const bool has_risen = divergence_.loss_has_risen(losses_.smoothed());
+    if ((has_risen || files_.checkpoint_is_due()) && is_worth_keeping()) write_checkpoint();
+    if (has_risen) divergence_.tell_rise(trainer_.steps_begun());
     const bool goes_on = !interrupt_.requested();  // or it has left, and knows nothing new
     if (goes_on && teller_.progress_is_due()) teller_.tell_progress(losses_.recent());
   }
@@ -108,6 +116,7 @@ class LocalWork {
     output_.say("all steps done; averaging for the last time with the remaining peers");
     const auto report = trainer_.finish();
     teller_.tell_rounds();
+    tell_warnings();
     if (!report && interrupt_.requested()) return leave();
     if (!report) return output_.fail(report.error());
     step_settled(*report);
@@ -123,10 +132,11 @@ class LocalWork {
   void note_loss(double loss) {
     const bool diverged_before = losses_.diverge();
     losses_.add(loss);
-    if (diverged_before || !losses_.diverge()) return;
-    output_.event(
-        {{"event", "diverged"}, {"peer", peer_.id().text()}, {"step", trainer_.steps_begun()}});
-    output_.say(diverged_here);
+    if (!diverged_before && losses_.diverge()) divergence_.tell_not_finite(trainer_.steps_begun());
+  }
+
+  void tell_warnings() {
+    for (const std::string& warning : trainer_.take_warnings()) output_.warn(warning);
   }
 
   void step_settled(const StepReport& report) {
@@ -142,9 +152,10 @@ class LocalWork {
   // Training goes on where the disk does not. Returns why none was written that was to be.
   std::optional<Error> write_checkpoint() {
     if (options_.checkpoints.empty()) return std::nullopt;
-    const auto file = files_.write_checkpoint();
+    const auto file = files_.write_checkpoint(losses_.smoothed());
     const std::string problem = file ? "" : file.error().message();
     output_.event({{"event", "checkpoint"}, {"file", file ? *file : ""}, {"problem", problem}});
+    divergence_.look_at_checkpoints(trainer_.steps_begun());
     if (file) return std::nullopt;
     output_.say("Warning: no checkpoint was written. " + problem);
     return file.error();
@@ -207,7 +218,7 @@ class LocalWork {
 
   int say_farewell() const {
     output_.say(fmt::format("left the run after {} local steps", trainer_.local_steps()));
-    if (const auto step = files_.step_kept()) {
+    if (const auto step = files_.step_kept(); step && !divergence_.newest_checkpoint_is_bad()) {
       output_.say(
           fmt::format("if all peers have stopped, 'moshpit run --resume {}' resumes from {}",
                       options_.checkpoints, how_far(peer_.plan(), *step, 0)));
@@ -223,6 +234,7 @@ class LocalWork {
   LocalBatches batches_;
   TrainingFiles files_;
   TrainingTeller teller_;
+  DivergenceTeller divergence_;
   Losses losses_;
   AwaitedRun run_{Clock::now()};
 };

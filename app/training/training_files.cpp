@@ -9,6 +9,7 @@
 
 #include "app/system/write_file.hpp"
 #include "base/bytes.hpp"
+#include "checkpoint/divergence.hpp"
 #include "models/data/whole_file.hpp"
 
 namespace moshpit {
@@ -20,10 +21,23 @@ constexpr const char* pieces = ".pieces";
 // time at most.
 constexpr int trained_between = 20;
 
-// A run that goes on from a checkpoint is another one, with the plan of the first.
+// Unless the trainer has made that note.
+void add_note(Checkpoint& checkpoint, const std::string& name, const std::string& value) {
+  const auto has_name = [&name](const auto& note) { return note.first == name; };
+  if (std::ranges::none_of(checkpoint.notes, has_name)) checkpoint.notes.emplace_back(name, value);
+}
+
+std::string settings_without_rate(const RunPlan& plan) {
+  auto settings = run_settings_from(plan.settings);
+  if (!settings) return plan.settings;
+  settings->rate = 0;
+  return to_text(*settings);
+}
+
+// A run that goes on from a checkpoint is another one, with the plan of the first and any --lr.
 bool is_same_training(const RunPlan& one, const RunPlan& other) {
-  return one.model == other.model && one.settings == other.settings && one.mode == other.mode &&
-         one.seed == other.seed;
+  return one.model == other.model && settings_without_rate(one) == settings_without_rate(other) &&
+         one.mode == other.mode && one.seed == other.seed;
 }
 
 // Of the checkpoints in a folder the one of the greatest step is the newest: those of a run that
@@ -132,10 +146,13 @@ bool TrainingFiles::checkpoint_is_due() const {
   return is_outdated_ && Clock::now() >= next_checkpoint_;
 }
 
-Result<std::string> TrainingFiles::write_checkpoint() {
+Result<std::string> TrainingFiles::write_checkpoint(std::optional<double> loss) {
   is_outdated_ = false;
   const auto began = Clock::now();
-  const Checkpoint checkpoint = trainer_.checkpoint();
+  Checkpoint checkpoint = trainer_.checkpoint();
+  const std::size_t parameters = learner_.trained(checkpoint.plan.mode).parameters.size();
+  add_note(checkpoint, parameters_note, std::to_string(parameters));
+  if (loss) add_note(checkpoint, loss_note, fmt::format("{}", *loss));
   auto file = keep_checkpoint(options_, checkpoint, learner_);
   const auto now = Clock::now();
   next_checkpoint_ = now + pause_between_checkpoints(options_, now - began);

@@ -46,8 +46,8 @@ class TrainingFiles {
   // There is something new to keep.
   void step_settled() { is_outdated_ = true; }
   bool checkpoint_is_due() const;
-  // Its file.
-  Result<std::string> write_checkpoint();
+  // Its file. `loss`: the smoothed one, by which a divergence is recognised.
+  Result<std::string> write_checkpoint(std::optional<double> loss = {});
   // Of the last checkpoint that was written, if any was.
   std::optional<std::uint64_t> step_kept() const { return step_kept_; }
 

@@ -41,6 +41,23 @@ TEST(Training, WhoeverComesLateGoesOnAloneWhenTheOthersHaveLeftMeanwhile) {
   EXPECT_TRUE(trains);
 }
 
+TEST(Training, AFailedLastAveragingStepIsAnErrorWithItsMessage) {
+  const Interrupt interrupt;
+  const Output output(true);
+  const TrainingOptions options;
+  RunPlan plan;
+  plan.elements = 1;
+  Peer peer = Peer::start_run(plan, {}).value();
+  OneNumber learner([&peer] { peer.leave(); });
+  Isolation isolation(peer, output);
+  const auto train_alone = [&] {
+    return train(peer, {&learner, {}, {}}, options, isolation, output, interrupt);
+  };
+  testing::internal::CaptureStderr();
+  EXPECT_EQ(std::async(std::launch::async, train_alone).get(), 1);
+  EXPECT_NE(testing::internal::GetCapturedStderr().find("left the run"), std::string::npos);
+}
+
 // One spoilt batch, whose loss is no number, says nothing of where the training has come to.
 TEST(Training, WhatTheTestFindsSoundIsKeptThoughItHadDivergedLately) {
   const Interrupt interrupt;

@@ -389,8 +389,8 @@ class Checkpoints(ProgramTest):
             first.process.wait(PATIENCE)
             told += events(run("run", "--resume", folder, "--json").stdout)
         documented = documented_events()
-        self.assertEqual({event["event"] for event in told},
-                         set(documented) - {"unreachable", "left_out", "comeback"})
+        self.assertEqual({event["event"] for event in told} - {"warning"},
+                         set(documented) - {"unreachable", "left_out", "comeback", "warning"})
         for event in told:
             self.assertEqual(set(event) - {"event"}, documented[event["event"]], event)
 
