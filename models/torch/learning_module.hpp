@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <torch/torch.h>
 #include <utility>
 
@@ -24,10 +25,8 @@ class LearningModule {
   // The moments of Adam and LAMB are averaged with the parameters; the momentum of SGD forgets in a
   // few steps, and local steps go on with each peer's own.
   TrainedModel trained(TrainingMode mode) {
-    TrainedModel model = vectors_.trained();
     const bool local = mode == TrainingMode::moshpit_sgd && !remembers_much_;
-    if (local) model.own_memory = std::exchange(model.optimizer_state, {});
-    return model;
+    return local ? with_own_momentum(vectors_.trained()) : vectors_.trained();
   }
 
   // Before the gradients are computed, which happens in the module.
@@ -37,6 +36,17 @@ class LearningModule {
   }
 
  private:
+  // Also after a Trainer has arranged the model for a run or an old checkpoint.
+  static TrainedModel with_own_momentum(TrainedModel model) {
+    model.own_memory = std::exchange(model.optimizer_state, {});
+    model.arranged_as = [arrange = model.arranged_as](const std::string& layout) {
+      Result<TrainedModel> arranged = arrange(layout);
+      if (arranged) *arranged = with_own_momentum(*std::move(arranged));
+      return arranged;
+    };
+    return model;
+  }
+
   std::unique_ptr<torch::optim::Optimizer> optimizer_;
   ModuleVectors vectors_;
   bool remembers_much_;

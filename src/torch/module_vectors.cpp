@@ -2,15 +2,18 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstring>
-#include <fmt/format.h>
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "base/assert.hpp"
-#include "base/hash.hpp"
+#include "torch/exact_buffers.hpp"
+#include "torch/fixed_tensors.hpp"
+#include "torch/module_tensors.hpp"
+#include "torch/optimizer_settings.hpp"
 #include "torch/optimizer_state.hpp"
+#include "torch/tensor_layout.hpp"
 
 namespace moshpit {
 namespace {
@@ -20,43 +23,13 @@ using torch::Tensor;
 // Whatever others send, it stays an int64.
 constexpr float largest_count = 1e15f;
 
-std::size_t elements(const std::vector<Tensor>& tensors) {
-  std::size_t sum = 0;
-  for (const Tensor& tensor : tensors) sum += static_cast<std::size_t>(tensor.numel());
-  return sum;
+std::size_t flat_size(const ModuleTensor& listed) {
+  return listed.values.defined() ? static_cast<std::size_t>(listed.values.numel()) : 0;
 }
 
-Result<void> check_float(const std::string& name, const Tensor& tensor,
-                         const torch::Device& device) {
-  if (tensor.scalar_type() != torch::kFloat32) {
-    return Error(ErrorCode::invalid_argument,
-                 fmt::format("{} has dtype {}, but peers average float32; convert the module with "
-                             "to(torch::kFloat32)",
-                             name, c10::toString(tensor.scalar_type())));
-  }
-  if (tensor.device() != device) {
-    return Error(ErrorCode::invalid_argument,
-                 fmt::format("{} is on {}, but other parameters are on {}; a peer trains on one "
-                             "device: move the module there with to()",
-                             name, tensor.device().str(), device.str()));
-  }
-  return {};
-}
-
-// `earlier` are the module's parameters before this one.
-Result<void> check_parameter(const std::string& name, const Tensor& tensor,
-                             const std::vector<Tensor>& earlier) {
-  const Tensor& first = earlier.empty() ? tensor : earlier.front();
-  if (auto checked = check_float(name, tensor, first.device()); !checked) return checked;
-  const auto shares_memory = [&](const Tensor& other) {
-    return tensor.is_alias_of(other) && tensor.storage_offset() == other.storage_offset();
-  };
-  if (std::ranges::none_of(earlier, shares_memory)) return {};
-  return Error(
-      ErrorCode::invalid_argument,
-      fmt::format("{} shares its storage with another parameter, and training would untie them; "
-                  "use one tensor in both places, as torch::linear(x, embedding->weight) does",
-                  name));
+Tensor place_of(const ModuleTensor& listed, const Tensor& flat) {
+  return flat.narrow(0, static_cast<std::int64_t>(listed.at), listed.values.numel())
+      .view(listed.values.sizes());
 }
 
 // The memory behind the spans. Copies from a GPU are faster into pinned memory.
@@ -70,169 +43,162 @@ std::span<float> floats_of(const Tensor& tensor) {
   return {tensor.data_ptr<float>(), static_cast<std::size_t>(tensor.numel())};
 }
 
-// Of a buffer: nothing that data move.
-bool is_constant(const Tensor& buffer) {
-  return !buffer.is_floating_point() || !buffer.isfinite().all().item<bool>();
-}
-
-// A batch normalisation without a momentum weighs a batch by how many it has seen: a late peer that
-// counted from zero would replace the statistics of the run by those of its first batch.
-template <class... Normalisations>
-std::vector<Tensor> counters_of(torch::nn::Module& module) {
-  std::vector<Tensor> counters;
-  const auto add = [&](const auto* one) {
-    if (!one || one->options.momentum() || !one->options.track_running_stats()) return;
-    counters.push_back(one->num_batches_tracked);
-  };
-  auto parts = module.modules(false);
-  (add(module.as<Normalisations>()), ...);
-  for (const auto& part : parts) (add(part->as<Normalisations>()), ...);
-  return counters;
+// On the CPU the search mostly ends at the first value.
+bool is_all_zeros(const Tensor& gradient) {
+  if (!gradient.device().is_cpu()) return !gradient.any().item<bool>();
+  return std::ranges::all_of(floats_of(gradient), [](float value) { return value == 0; });
 }
 
 bool lies_in(const float& value, std::span<const float> part) {
   return std::less_equal{}(part.data(), &value) && std::less{}(&value, part.data() + part.size());
 }
 
-// A tensor registered twice (shared weights) counts once.
-bool is_new(TensorSet& seen, const Tensor& tensor) {
-  return seen.insert(tensor.unsafeGetTensorImpl()).second;
-}
-
-// A number that other weights would hardly have, of a thousand values of each tensor; 0 of none.
-// As bf16, because some peers may hold fp32 in fewer bits.
-std::uint64_t fingerprint(const std::vector<Tensor>& tensors) {
-  constexpr std::int64_t looked_at = 1000;
-  if (tensors.empty()) return 0;
-  Bytes all;
-  for (const Tensor& tensor : tensors) {
-    const Tensor flat = tensor.detach().flatten();
-    const std::int64_t stride = std::max<std::int64_t>(1, flat.numel() / looked_at);
-    const Tensor some = flat.slice(0, 0, flat.numel(), stride).cpu().to(torch::kFloat32);
-    const Tensor halves = some.to(torch::kBFloat16).contiguous();
-    const auto* const begin = static_cast<const std::byte*>(halves.data_ptr());
-    all.insert(all.end(), begin, begin + halves.nbytes());
-  }
-  const Digest digest = sha256(all);
-  std::uint64_t number = 0;
-  std::memcpy(&number, digest.data(), sizeof(number));
-  return number;
-}
-
 }  // namespace
 
-ModuleVectors::ModuleVectors(torch::nn::Module& module, torch::optim::Optimizer* optimizer)
-    : module_(&module), optimizer_(optimizer) {}
+struct ModuleVectors::Contents {
+  // A trained parameter and its part of the flat gradients.
+  struct Slope {
+    Tensor parameter;
+    Tensor gradient;
+    // Whether backward() has reached it. The hook that sets this may outlive the vectors.
+    std::shared_ptr<bool> reached = std::make_shared<bool>(false);
+  };
+
+  std::vector<ModuleTensor> tensors;
+  std::map<std::size_t, Slope> slopes;  // by index in `tensors`
+  TensorSet trained;
+  TensorLayout layout;
+  std::size_t statistics = 0;  // elements, at the beginning of buffers()
+  ExactBuffers exact;
+  FixedTensors fixed;
+  bool has_chosen_layout = false;  // trained() was called
+  bool was_fetched = false;        // training has begun
+
+  void forget_reached() {
+    for (auto& [index, slope] : slopes) *slope.reached = false;
+  }
+};
+
+ModuleVectors::ModuleVectors(torch::optim::Optimizer* optimizer, std::shared_ptr<Contents> contents)
+    : optimizer_(optimizer), contents_(std::move(contents)) {}
 
 Result<ModuleVectors> ModuleVectors::of(torch::nn::Module& module,
                                         torch::optim::Optimizer* optimizer) {
-  ModuleVectors vectors(module, optimizer);
-  if (auto collected = vectors.collect(); !collected) return collected.error();
-  vectors.flatten();
+  return of(module, optimizer, {});
+}
+
+Result<ModuleVectors> ModuleVectors::of(torch::nn::Module& module,
+                                        torch::optim::Optimizer* optimizer,
+                                        const ModuleOptions& options) {
+  auto tensors = list_tensors(module, optimizer, options.averaged);
+  if (!tensors) return tensors.error();
+  ModuleVectors vectors(optimizer, std::make_shared<Contents>());
+  vectors.contents_->tensors = *std::move(tensors);
+  vectors.allocate();
+  if (auto arranged = vectors.arrange(""); !arranged) return arranged.error();
   return vectors;
 }
 
-Result<void> ModuleVectors::collect() {
-  TensorSet seen;
-  for (const auto& item : module_->named_parameters()) {
-    if (!is_new(seen, item.value())) continue;
-    if (!item.value().requires_grad()) {
-      frozen_.push_back(item.value());
-      continue;
-    }
-    trained_.insert(item.value().unsafeGetTensorImpl());
-    if (auto checked = check_parameter(item.key(), item.value(), tensors_); !checked) {
-      return checked;
-    }
-    tensors_.push_back(item.value());
-  }
-  if (tensors_.empty()) {
-    return Error(ErrorCode::invalid_argument,
-                 "the module has no parameters that require gradients; there is nothing to train");
-  }
-  parameter_tensors_ = tensors_.size();
-  parameters_ = elements(tensors_);
-  if (optimizer_) {
-    for (const auto& group : optimizer_->param_groups()) {
-      for (const Tensor& parameter : group.params()) {
-        if (!is_new(seen, parameter)) continue;
-        return Error(ErrorCode::invalid_argument,
-                     "the optimizer has parameters that do not belong to this module; give it "
-                     "module.parameters()");
-      }
+void ModuleVectors::allocate() {
+  std::size_t all = 0;
+  for (std::size_t index = 0; index < contents_->tensors.size(); ++index) {
+    const ModuleTensor& listed = contents_->tensors[index];
+    all += flat_size(listed);
+    if (listed.role == TensorRole::parameter) {
+      parameters_ += flat_size(listed);
+      contents_->trained.insert(listed.tensor.unsafeGetTensorImpl());
+      Contents::Slope& slope = contents_->slopes[index];
+      slope.parameter = listed.tensor;
+      slope.parameter.register_hook([reached = slope.reached](const Tensor&) { *reached = true; });
+    } else if (listed.role == TensorRole::step_count) {
+      ++counts_;
+    } else if (listed.role != TensorRole::optimizer_state) {
+      buffers_ += flat_size(listed);
     }
   }
-  for (const auto& item : module_->named_buffers()) {
-    if (!is_new(seen, item.value()) || is_constant(item.value())) continue;
-    if (auto checked = check_float(item.key(), item.value(), tensors_.front().device()); !checked) {
-      return checked;
+  const torch::Device device = contents_->slopes.begin()->second.parameter.device();
+  const auto options = torch::TensorOptions().dtype(torch::kFloat32).device(device);
+  flat_ = torch::empty({static_cast<std::int64_t>(all)}, options);
+  flat_gradients_ = torch::zeros({static_cast<std::int64_t>(parameters_)}, options);
+  host_ = host_for(flat_);
+  host_gradients_ = host_for(flat_gradients_);
+}
+
+// A tensor that has to move first gets memory of its own, because its new place may be in use.
+Result<void> ModuleVectors::arrange(const std::string& layout) {
+  Contents& contents = *contents_;
+  for (const ModuleTensor& listed : contents.tensors) require_same_form(listed);
+  auto matched = match_layout(contents.tensors, layout);
+  if (!matched) return matched.error();
+  contents.layout = *std::move(matched);
+  contents.statistics = 0;
+  torch::NoGradGuard untracked;
+  std::size_t at = 0;
+  for (const std::size_t index : contents.layout.order) {
+    ModuleTensor& listed = contents.tensors[index];
+    if (!listed.values.defined()) continue;
+    if (listed.at != at) {
+      if (listed.values.is_alias_of(flat_)) listed.values.set_data(listed.values.clone());
+      Tensor& gradient = listed.values.mutable_grad();
+      if (gradient.defined()) gradient = gradient.clone();
     }
-    tensors_.push_back(item.value());
+    listed.at = std::exchange(at, at + flat_size(listed));
+    if (contents.layout.is_statistic(listed)) contents.statistics += flat_size(listed);
   }
-  using torch::nn::BatchNorm1d, torch::nn::BatchNorm2d, torch::nn::BatchNorm3d;
-  for (const Tensor& count : counters_of<BatchNorm1d, BatchNorm2d, BatchNorm3d>(*module_)) {
-    counters_.push_back({count, elements(tensors_)});
-    tensors_.push_back(count.to(tensors_.front().device(), torch::kFloat32));
+  for (auto& [index, slope] : contents.slopes) {
+    // Detached, because an optimizer's zero_grad() refuses what autograd knows as a view.
+    slope.gradient = place_of(contents.tensors[index], flat_gradients_).detach();
   }
-  buffers_ = elements(tensors_) - parameters_;
-  if (!optimizer_) return {};
-  auto state = optimizer_tensors(*optimizer_, trained_);
-  if (!state) return state.error();
-  tensors_.insert(tensors_.end(), state->begin(), state->end());
-  visit_optimizer_steps(*optimizer_, trained_, [this](std::int64_t&) { ++counts_; });
+  take_back();
+  gather_gradients();
+  contents.exact.arrange(contents.tensors, contents.layout);
+  contents.fixed = FixedTensors(contents.tensors, contents.layout);
   return {};
 }
 
 TrainedModel ModuleVectors::trained() {
   MOSHPIT_ASSERT(optimizer_ != nullptr);
+  if (!std::exchange(contents_->has_chosen_layout, true)) {
+    const Result<void> arranged = arrange(own_layout(contents_->tensors));
+    MOSHPIT_ASSERT(arranged.ok());
+  }
   take_back();
+  if (!contents_->was_fetched) contents_->exact.note_first_statistics();  // they may be loaded
+  return as_arranged();
+}
+
+TrainedModel ModuleVectors::as_arranged() {
   TrainedModel model;
   model.parameters = parameters();
   model.gradients = gradients();
-  model.statistics = buffers();
+  model.statistics = buffers().first(contents_->statistics);
   model.optimizer_state = optimizer_state();
   model.optimizer_step = [this] { step(); };
   model.divides_by_state = divides_by_state(*optimizer_);
-  model.frozen = fingerprint(frozen_);
+  model.frozen = contents_->fixed.fingerprint();
   model.fetch = [this](std::span<float> part) { fetch(part); };
   model.store = [this](std::span<const float> part) { store(part); };
   model.gradients_are_finite = [this] { return gradients_are_finite(); };
+  model.layout = contents_->layout.text;
+  model.arranged_as = [this](const std::string& layout) -> Result<TrainedModel> {
+    if (auto arranged = arrange(layout); !arranged) return arranged.error();
+    return as_arranged();
+  };
+  if (!model.layout.empty()) model.attachments = contents_->exact.bits();
+  model.optimizer_settings = [this] { return describe_settings(*optimizer_); };
   return model;
-}
-
-void ModuleVectors::flatten() {
-  const auto options =
-      torch::TensorOptions().dtype(torch::kFloat32).device(tensors_.front().device());
-  flat_ = torch::empty({static_cast<std::int64_t>(elements(tensors_) + counts_)}, options);
-  flat_gradients_ = torch::zeros({static_cast<std::int64_t>(parameters_)}, options);
-  host_ = host_for(flat_);
-  host_gradients_ = host_for(flat_gradients_);
-  std::int64_t at = 0;
-  for (std::size_t i = 0; i < parameter_tensors_; ++i) {
-    const Tensor& tensor = tensors_[i];
-    // Detached, because an optimizer's zero_grad() refuses what autograd knows as a view.
-    const Tensor slope = flat_gradients_.narrow(0, at, tensor.numel()).view(tensor.sizes());
-    slopes_.push_back(slope.detach());
-    at += tensor.numel();
-  }
-  take_back();
-  gather_gradients();
-  count_steps();
 }
 
 // What lies elsewhere comes here. Each tensor keeps its identity, by which the optimizer knows it,
 // and gets other memory.
 void ModuleVectors::take_back() {
   torch::NoGradGuard untracked;
-  std::int64_t at = 0;
-  for (Tensor& tensor : tensors_) {
-    const Tensor place = flat_.narrow(0, at, tensor.numel());
-    if (!tensor.is_alias_of(flat_)) {
-      const Tensor view = place.view(tensor.sizes());
-      view.copy_(tensor);
-      tensor.set_data(view);
-    }
-    at += tensor.numel();
+  for (ModuleTensor& listed : contents_->tensors) {
+    require_same_form(listed);
+    if (!listed.values.defined() || listed.values.is_alias_of(flat_)) continue;
+    const Tensor place = place_of(listed, flat_);
+    place.copy_(listed.values);
+    listed.values.set_data(place);
   }
 }
 
@@ -250,45 +216,34 @@ std::span<float> ModuleVectors::averaged() { return floats_of(host_).subspan(par
 
 std::span<float> ModuleVectors::state() { return floats_of(host_); }
 
-Tensor ModuleVectors::steps_seen() {
-  const auto size = static_cast<std::int64_t>(counts_);
-  return flat_.narrow(0, flat_.numel() - size, size);
-}
-
-void ModuleVectors::count_steps() {
-  if (counts_ == 0) return;
-  const Tensor seen = steps_seen();
-  const Tensor counted = seen.cpu();
-  std::size_t at = 0;
-  visit_optimizer_steps(*optimizer_, trained_, [&](const std::int64_t& steps) {
-    floats_of(counted)[at++] = static_cast<float>(steps);
-  });
-  seen.copy_(counted);
-}
-
 // An optimizer takes a parameter without a gradient for one that does not learn, and lets it be.
 void ModuleVectors::give_gradients() {
-  for (Tensor& tensor : frozen_) tensor.mutable_grad() = Tensor();
-  for (std::size_t i = 0; i < parameter_tensors_; ++i) {
-    tensors_[i].mutable_grad() = tensors_[i].requires_grad() ? slopes_[i] : Tensor();
+  for (ModuleTensor& listed : contents_->tensors) {
+    if (listed.is_frozen()) listed.tensor.mutable_grad() = Tensor();
+  }
+  for (auto& [index, slope] : contents_->slopes) {
+    slope.parameter.mutable_grad() = slope.parameter.requires_grad() ? slope.gradient : Tensor();
   }
 }
 
 // backward() puts them elsewhere when somebody, as zero_grad(), has taken the module's away.
 void ModuleVectors::gather_gradients() {
   torch::NoGradGuard untracked;
-  for (std::size_t i = 0; i < parameter_tensors_; ++i) {
-    const Tensor& gradient = tensors_[i].grad();
+  for (auto& [index, slope] : contents_->slopes) {
+    const Tensor& gradient = slope.parameter.grad();
     if (!gradient.defined()) {
-      slopes_[i].zero_();
+      slope.gradient.zero_();
+    } else if (gradient.is_sparse()) {
+      slope.gradient.zero_().add_(gradient);
     } else if (!gradient.is_alias_of(flat_gradients_)) {
-      slopes_[i].copy_(gradient);
+      slope.gradient.copy_(gradient);
     }
   }
   give_gradients();
 }
 
 bool ModuleVectors::gradients_are_finite() {
+  take_back();
   gather_gradients();
   const auto [least, most] = flat_gradients_.aminmax();  // either is NaN if one of them is
   return std::isfinite(least.item<float>()) && std::isfinite(most.item<float>());
@@ -307,26 +262,41 @@ std::optional<ModuleVectors::Copies> ModuleVectors::copies_of(std::span<const fl
 
 void ModuleVectors::fetch(std::span<float> part) {
   take_back();
+  contents_->was_fetched = true;
+  if (part.empty()) return;
+  if (part.data() == contents_->exact.bits().data()) return contents_->exact.fetch();
   if (part.data() == gradients().data()) gather_gradients();
+  if (part.data() == parameters().data()) contents_->fixed.warn_of_changes();
   if (const auto copies = copies_of(part)) copies->host.copy_(copies->own);
-  for (const Counter& counter : counters_) {
-    if (lies_in(state()[counter.at], part)) state()[counter.at] = counter.count.item<float>();
+  for (const ModuleTensor& listed : contents_->tensors) {
+    if (listed.role != TensorRole::batch_count || !lies_in(state()[listed.at], part)) continue;
+    state()[listed.at] = listed.tensor.item<float>();
   }
 }
 
 void ModuleVectors::store(std::span<const float> part) {
+  if (part.empty()) return;
+  if (part.data() == contents_->exact.bits().data()) {
+    for (const ModuleTensor& listed : contents_->tensors) require_same_form(listed);
+    contents_->fixed.warn_of_changes();
+    contents_->fixed.forget();
+    return contents_->exact.store();
+  }
+  // These are the group's gradients. All peers must step alike, whatever their own batches reached.
+  if (part.data() == gradients().data()) contents_->forget_reached();
+  contents_->exact.undo_rounding(state(), part);
   if (const auto copies = copies_of(part)) copies->own.copy_(copies->host);
-  for (Counter& counter : counters_) {
-    const float& mean = state()[counter.at];
-    if (!lies_in(mean, part)) continue;
+  for (const ModuleTensor& listed : contents_->tensors) {
+    if (listed.role != TensorRole::batch_count || !lies_in(state()[listed.at], part)) continue;
     // Never back: a codec may round away what a period has added.
-    const float whole = std::round(std::clamp(mean, 0.0f, largest_count));
-    counter.count.clamp_min_(static_cast<std::int64_t>(whole));
+    const float whole = std::round(std::clamp(state()[listed.at], 0.0f, largest_count));
+    listed.tensor.clamp_min_(static_cast<std::int64_t>(whole));
   }
 }
 
 void ModuleVectors::zero_gradients() {
   flat_gradients_.zero_();
+  contents_->forget_reached();
   give_gradients();
 }
 
@@ -338,14 +308,36 @@ void ModuleVectors::set_learning_rate(double rate) {
 void ModuleVectors::step() {
   MOSHPIT_ASSERT(optimizer_ != nullptr);
   take_back();
+  contents_->fixed.watch();
   give_gradients();  // zero_grad() may have taken them away
-  const Tensor seen = steps_seen().cpu();
-  std::size_t at = 0;
-  visit_optimizer_steps(*optimizer_, trained_, [&](std::int64_t& steps) {
-    steps = std::llround(std::max(floats_of(seen)[at++], 0.0f));
+  for (auto& [index, slope] : contents_->slopes) {
+    const bool reached = std::exchange(*slope.reached, false);
+    if (!reached && is_all_zeros(slope.gradient)) slope.parameter.mutable_grad() = Tensor();
+  }
+  step_optimizer();
+  give_gradients();
+}
+
+// The optimizer counts its steps in integers, and the flat vector ends with them as floats.
+void ModuleVectors::step_optimizer() {
+  const std::int64_t first = flat_.numel() - static_cast<std::int64_t>(counts_);
+  const Tensor own = flat_.narrow(0, first, static_cast<std::int64_t>(counts_));
+  const Tensor seen = own.cpu();
+  std::map<const void*, float*> counts;
+  for (const ModuleTensor& listed : contents_->tensors) {
+    if (listed.role != TensorRole::step_count) continue;
+    counts[listed.tensor.unsafeGetTensorImpl()] =
+        &floats_of(seen)[listed.at - static_cast<std::size_t>(first)];
+  }
+  const TensorSet& trained = contents_->trained;
+  visit_optimizer_steps(*optimizer_, trained, [&](const Tensor& parameter, std::int64_t& steps) {
+    steps = std::llround(std::max(*counts.at(parameter.unsafeGetTensorImpl()), 0.0f));
   });
   optimizer_->step();
-  count_steps();
+  visit_optimizer_steps(*optimizer_, trained, [&](const Tensor& parameter, std::int64_t& steps) {
+    *counts.at(parameter.unsafeGetTensorImpl()) = static_cast<float>(steps);
+  });
+  own.copy_(seen);
 }
 
 }  // namespace moshpit

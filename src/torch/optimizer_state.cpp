@@ -23,55 +23,58 @@ Tensor ensured(Tensor& tensor, const Tensor& parameter) {
 }
 
 template <class State>
-std::vector<Tensor> moments(torch::optim::Optimizer& optimizer, const TensorSet& parameters) {
-  std::vector<Tensor> tensors;
+std::vector<OptimizerTensor> moments(torch::optim::Optimizer& optimizer,
+                                     const TensorSet& parameters) {
+  std::vector<OptimizerTensor> tensors;
   for_each_parameter(optimizer, parameters, [&](auto&, const Tensor& parameter) {
     auto& state = optimizer_state<State>(optimizer, parameter);
-    tensors.push_back(ensured(state.exp_avg(), parameter));
-    tensors.push_back(ensured(state.exp_avg_sq(), parameter));
+    tensors.push_back({parameter, "exp_avg", ensured(state.exp_avg(), parameter)});
+    tensors.push_back({parameter, "exp_avg_sq", ensured(state.exp_avg_sq(), parameter)});
   });
   return tensors;
 }
 
 // Adam and AdamW may keep the largest second moment (AMSGrad).
 template <class State, class Options>
-std::vector<Tensor> adam_moments(torch::optim::Optimizer& optimizer, const TensorSet& parameters) {
-  std::vector<Tensor> tensors = moments<State>(optimizer, parameters);
+std::vector<OptimizerTensor> adam_moments(torch::optim::Optimizer& optimizer,
+                                          const TensorSet& parameters) {
+  std::vector<OptimizerTensor> tensors = moments<State>(optimizer, parameters);
   for_each_parameter(optimizer, parameters, [&](auto& group, const Tensor& parameter) {
     if (!static_cast<const Options&>(group.options()).amsgrad()) return;
     auto& state = optimizer_state<State>(optimizer, parameter);
-    tensors.push_back(ensured(state.max_exp_avg_sq(), parameter));
+    tensors.push_back({parameter, "max_exp_avg_sq", ensured(state.max_exp_avg_sq(), parameter)});
   });
   return tensors;
 }
 
 // The first step would set the momentum to the gradient; from zero the same comes out, as long as
 // the momentum is not damped.
-std::vector<Tensor> momenta(torch::optim::Optimizer& optimizer, const TensorSet& parameters) {
-  std::vector<Tensor> tensors;
+std::vector<OptimizerTensor> momenta(torch::optim::Optimizer& optimizer,
+                                     const TensorSet& parameters) {
+  std::vector<OptimizerTensor> tensors;
   for_each_parameter(optimizer, parameters, [&](auto& group, const Tensor& parameter) {
     if (static_cast<const torch::optim::SGDOptions&>(group.options()).momentum() == 0) return;
     auto& state = optimizer_state<torch::optim::SGDParamState>(optimizer, parameter);
-    tensors.push_back(ensured(state.momentum_buffer(), parameter));
+    tensors.push_back({parameter, "momentum_buffer", ensured(state.momentum_buffer(), parameter)});
   });
   return tensors;
 }
 
 template <class State>
 void visit_steps(torch::optim::Optimizer& optimizer, const TensorSet& parameters,
-                 const std::function<void(std::int64_t&)>& visit) {
+                 const StepVisitor& visit) {
   for_each_parameter(optimizer, parameters, [&](auto&, const Tensor& parameter) {
     auto& state = optimizer_state<State>(optimizer, parameter);
     std::int64_t steps = state.step();
-    visit(steps);
+    visit(parameter, steps);
     state.step(steps);
   });
 }
 
 }  // namespace
 
-Result<std::vector<Tensor>> optimizer_tensors(torch::optim::Optimizer& optimizer,
-                                              const TensorSet& parameters) {
+Result<std::vector<OptimizerTensor>> optimizer_tensors(torch::optim::Optimizer& optimizer,
+                                                       const TensorSet& parameters) {
   using namespace torch::optim;
   if (dynamic_cast<SGD*>(&optimizer)) return momenta(optimizer, parameters);
   if (dynamic_cast<Adam*>(&optimizer))
@@ -91,7 +94,7 @@ bool divides_by_state(const torch::optim::Optimizer& optimizer) {
 }
 
 void visit_optimizer_steps(torch::optim::Optimizer& optimizer, const TensorSet& parameters,
-                           const std::function<void(std::int64_t&)>& visit) {
+                           const StepVisitor& visit) {
   using namespace torch::optim;
   if (dynamic_cast<Adam*>(&optimizer)) visit_steps<AdamParamState>(optimizer, parameters, visit);
   if (dynamic_cast<AdamW*>(&optimizer)) visit_steps<AdamWParamState>(optimizer, parameters, visit);

@@ -19,11 +19,19 @@ namespace moshpit {
 // Tensors by identity: module and optimizer may list one several times, and in other orders.
 using TensorSet = std::set<const void*>;
 
+struct OptimizerTensor {
+  torch::Tensor parameter;
+  const char* name;  // as in PyTorch, such as "exp_avg"
+  torch::Tensor tensor;
+};
+
+using StepVisitor = std::function<void(const torch::Tensor& parameter, std::int64_t& steps)>;
+
 // The tensors of the state of each of these parameters, which are created, as zeros, where the
 // first step would do so. Errors: invalid_argument for an optimizer that is not SGD, Adam, AdamW or
 // Lamb.
-Result<std::vector<torch::Tensor>> optimizer_tensors(torch::optim::Optimizer& optimizer,
-                                                     const TensorSet& parameters);
+Result<std::vector<OptimizerTensor>> optimizer_tensors(torch::optim::Optimizer& optimizer,
+                                                       const TensorSet& parameters);
 
 // Whether a step divides by some of these tensors. Only SGD does not.
 bool divides_by_state(const torch::optim::Optimizer& optimizer);
@@ -31,7 +39,7 @@ bool divides_by_state(const torch::optim::Optimizer& optimizer);
 // Calls visit for the number of steps that each of these has seen; SGD counts none.
 // Requires: optimizer_tensors() succeeded.
 void visit_optimizer_steps(torch::optim::Optimizer& optimizer, const TensorSet& parameters,
-                           const std::function<void(std::int64_t& steps)>& visit);
+                           const StepVisitor& visit);
 
 // A parameter's state, created if there is none. LibTorch 1.13 finds it by the address of the
 // parameter's tensor as text, later versions by the address itself.

@@ -15,12 +15,19 @@
 // Parameters that require no gradient when this object is made do not travel, and stay as they are
 // even if they require one later: who fine-tunes some layers of a large model, or what was put
 // beside them, averages those alone. All peers bring the same weights for the others.
+//
+// Under a Trainer, peers match tensors and optimizer state by name. Buffers called running_* are
+// averaged. Late and resumed peers get all other buffers bit for bit, whatever their dtype. If a
+// floating-point buffer or a frozen parameter changes without being averaged, TORCH_WARN says so.
+// If a tensor changes its shape or dtype, the next call throws a c10::Error that names it. A plan
+// without a layout, as in checkpoints of release 0.1.0, averages buffers() and sends nothing else.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
-#include <set>
 #include <span>
+#include <string>
 #include <torch/torch.h>
 #include <vector>
 
@@ -29,23 +36,33 @@
 
 namespace moshpit {
 
+struct ModuleOptions {
+  // Floating-point tensors without gradients that training changes, such as EMA weights or a
+  // codebook: names of buffers, of frozen parameters, or of submodules that hold them. They are
+  // averaged and saved like running statistics. All peers name the same tensors.
+  std::vector<std::string> averaged;
+};
+
 class ModuleVectors {
  public:
   // `optimizer` may be null; else it is SGD, Adam, AdamW or Lamb over parameters of this module.
-  // Buffers of other types than floats, and those that are not finite, as a mask of -inf, are
-  // constants: they stay what they are at each peer. But the count of a batch normalisation without
-  // a momentum is among buffers(), at their end, and rises to what is stored there. Errors:
+  // Only finite float32 buffers are among buffers(). So is the count of a batch normalisation
+  // without a momentum, at their end, which rises to what is stored there. Errors:
   // invalid_argument, with a sentence, for any other optimizer, for parameters and statistics that
-  // are not float32, for parameters that share their memory and are not one tensor, and for a
-  // module on several devices.
+  // are not float32, for sparse tensors (sparse gradients work), for parameters that share their
+  // memory and are not one tensor, for a module on several devices, and for an unknown name in the
+  // options.
   static Result<ModuleVectors> of(torch::nn::Module& module, torch::optim::Optimizer* optimizer);
+  static Result<ModuleVectors> of(torch::nn::Module& module, torch::optim::Optimizer* optimizer,
+                                  const ModuleOptions& options);
 
   // What a Trainer takes (moshpit/trainer.hpp). Requires: an optimizer; this object stays where it
   // is.
   TrainedModel trained();
 
   // In the order of module.parameters() and module.buffers(), each tensor row by row; of the
-  // parameters those that are trained.
+  // parameters those that are trained. trained() moves the averaged buffers before the others, and
+  // a Trainer puts all tensors into the run's order. The spans keep their addresses and lengths.
   std::span<float> parameters() { return part(0, parameters_); }
   std::span<float> gradients();
   std::span<float> buffers() { return part(parameters_, buffers_); }
@@ -69,7 +86,9 @@ class ModuleVectors {
   // As the optimizer's zero_grad(), but backward() adds to the same memory: that saves a copy.
   void zero_gradients();
   void set_learning_rate(double rate);
-  // One step of the optimizer along gradients(), where the module is. Requires: an optimizer.
+  // One step of the optimizer along gradients(), where the module is. It leaves a parameter alone
+  // if its gradient is all zeros, unless backward() reached it since the last step,
+  // zero_gradients() or store() of the gradients. Requires: an optimizer.
   void step();
 
  private:
@@ -79,38 +98,29 @@ class ModuleVectors {
     torch::Tensor own;  // the module's
   };
 
-  struct Counter {
-    torch::Tensor count;  // the module's integer
-    std::size_t at;       // in state()
-  };
+  struct Contents;  // the tensors by name, and their order
 
-  ModuleVectors(torch::nn::Module& module, torch::optim::Optimizer* optimizer);
+  ModuleVectors(torch::optim::Optimizer* optimizer, std::shared_ptr<Contents> contents);
 
-  Result<void> collect();
-  void flatten();
+  void allocate();
+  Result<void> arrange(const std::string& layout);
+  TrainedModel as_arranged();
   void take_back();
   void give_gradients();
   void gather_gradients();
   bool gradients_are_finite();
   std::optional<Copies> copies_of(std::span<const float> part);
-  torch::Tensor steps_seen();
-  void count_steps();
+  void step_optimizer();
   std::span<float> part(std::size_t first, std::size_t count);
 
-  torch::nn::Module* module_;
   torch::optim::Optimizer* optimizer_;
-  std::set<const void*> trained_;       // parameters, by identity
-  std::vector<torch::Tensor> frozen_;   // the others
-  std::vector<torch::Tensor> tensors_;  // parameters, buffers, optimizer state
-  std::size_t parameter_tensors_ = 0;   // how many of tensors_
-  std::size_t parameters_ = 0;          // elements
+  std::shared_ptr<Contents> contents_;
+  std::size_t parameters_ = 0;  // elements
   std::size_t buffers_ = 0;
-  std::vector<Counter> counters_;
   std::size_t counts_ = 0;  // of steps seen
   torch::Tensor flat_;      // on the module's device
   torch::Tensor flat_gradients_;
-  std::vector<torch::Tensor> slopes_;  // its parts, one a parameter
-  torch::Tensor host_;                 // the same tensors if that is the CPU
+  torch::Tensor host_;  // the same tensors if that is the CPU
   torch::Tensor host_gradients_;
 };
 
