@@ -36,6 +36,8 @@ class PythonModel {
     const py::object layout = py::getattr(model_, "layout", py::none());
     if (py::isinstance<py::str>(layout)) trained.layout = layout.cast<std::string>();
     trained.divides_by_state = model_.attr("divides_by_state").cast<bool>();
+    trained.guards_statistics =
+        py::getattr(model_, "_guards_statistics", py::bool_(false)).cast<bool>();
     trained.frozen = model_.attr("frozen").cast<std::uint64_t>();
     trained.optimizer_step = [this] { call("optimizer_step"); };
     trained.fetch = [this](std::span<float> part) { copy("fetch", part); };
@@ -282,12 +284,13 @@ To resume a run after all its peers have stopped:
       .def_readonly("step", &Checkpoint::step, "The global step.")
       .def_readonly("local_steps", &Checkpoint::local_steps,
                     "The batches that the saving peer had processed.");
-  module.def("save_checkpoint", &save, py::arg("folder"), py::arg("checkpoint"),
-             py::arg("keep") = 2, py::call_guard<Unlocked>(),
-             "Saves the checkpoint in the folder, deletes all but the newest `keep`, and returns "
-             "its path.");
+  module.def(
+      "save_checkpoint", &save, py::arg("folder"), py::arg("checkpoint"), py::arg("keep") = 2,
+      py::call_guard<Unlocked>(),
+      "Saves the checkpoint in the folder, keeps the newest `keep`, and returns its path. The "
+      "last one from before a divergence is never deleted.");
   module.def("load_newest_checkpoint", &load_newest, py::arg("folder"),
-             "Loads the newest valid checkpoint, and warns about corrupt newer ones.");
+             "Loads the newest valid checkpoint, and warns about corrupt or diverged newer ones.");
 }
 
 }  // namespace

@@ -54,6 +54,8 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   add_test(NAME training_checker COMMAND check_training 1 ${training_seeds})
   set_tests_properties(training_checker PROPERTIES TIMEOUT ${patience})
   moshpit_belongs_to_floors(check_training training_checker)
+  add_test(NAME training_checker_on_a_grid COMMAND check_training 1 6 20)
+  set_tests_properties(training_checker_on_a_grid PROPERTIES TIMEOUT ${patience})
 
   file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.toml)
   foreach(scenario ${scenarios})

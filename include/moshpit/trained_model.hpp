@@ -56,6 +56,9 @@ struct TrainedModel {
   // The optimizer's current settings as short text, such as "lr=0.001 weight_decay=0.01". Peers of
   // a collective run compare it at each step, and warn if it differs. Optional.
   std::function<std::string()> optimizer_settings = {};
+  // Whether the model itself keeps constant statistics exact, and refuses int8 for those that
+  // change. Otherwise a Trainer refuses int8 for a state with any statistics.
+  bool guards_statistics = false;
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local

@@ -17,7 +17,7 @@ BUFFER = "buffer"  # averaged once a peer has changed it
 NON_PERSISTENT = "non-persistent"  # like a buffer, but peers may lack it or have another shape
 ATTACHMENT = "attachment"  # a buffer that is never averaged
 EXTRA = "extra"  # a module with get_extra_state()
-CHANGED = "changed"  # a flag for each averaged buffer; src/train/model_check.cpp looks for it
+CHANGED = "changed"  # a flag for each averaged buffer
 ROOM = "room"  # the bytes for all extra state
 
 

@@ -41,6 +41,7 @@ class SharedFolder:
         self._kept_at = time.monotonic()
         self._seen: Dict[str, int] = {}  # checkpoints, and when each was written
         self._seen_again = 0  # so many times without a change
+        self._passed_over: Dict[str, int] = {}  # diverged or corrupt, newer than the one loaded
 
     def take_part(self, plan: RunPlan, **options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
         """Joins the folder's run, resumes it if all its peers are gone, or starts it.
@@ -101,8 +102,8 @@ class SharedFolder:
             warnings.warn(str(error))
 
     def _newest_step(self) -> int:
-        names = (file.name for file in self.folder.glob("step-*.checkpoint"))
-        return max((int(name[len("step-"):].split(".")[0]) for name in names), default=-1)
+        return max((_step_of(file) for file in self.folder.glob("step-*.checkpoint")
+                    if self._passed_over.get(file.name) != _written_at(file)), default=-1)
 
     def _join(self, sign: Optional[str], options: Any) -> Optional[Peer]:
         """None if nobody is there: then nobody gives another sign."""
@@ -145,7 +146,13 @@ class SharedFolder:
 
     def _newest_checkpoint(self) -> Optional[Checkpoint]:
         """One that is there and cannot be read is an Error: the run is not to begin anew."""
-        return load_newest_checkpoint(self.folder) if self._newest_step() >= 0 else None
+        files = {file: _written_at(file) for file in self.folder.glob("step-*.checkpoint")}
+        if not files:
+            return None
+        last = load_newest_checkpoint(self.folder)
+        self._passed_over = {file.name: at for file, at in files.items()
+                             if _step_of(file) > last.step}
+        return last
 
     def _begin(self, plan: RunPlan, last: Optional[Checkpoint],
                options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
@@ -192,6 +199,10 @@ def _text_of(file: pathlib.Path) -> Optional[str]:
         return file.read_text()
     except FileNotFoundError:
         return None
+
+
+def _step_of(file: pathlib.Path) -> int:
+    return int(file.name[len("step-"):].split(".")[0])
 
 
 def _written_at(file: pathlib.Path) -> int:

@@ -200,6 +200,7 @@ class TorchModel(TrainedModel):
         if plan.layout or plan.attachments or plan.elements != length:
             codec = plan.codec if plan.mode == "moshpit-sgd" else plan.state_codec
             self._arrange_by_name(plan.mode, plan.layout, codec == "int8").begin()
+            self._guards_statistics = True
         self._watch = FrozenWatch({name: one for name, one in self._frozen_parameters().items()
                                    if not self.layout or name not in self._also_averaged})
 

@@ -20,9 +20,12 @@ Duration between(Random& random, Duration least, Duration most) {
   return least + from_seconds(random.unit() * seconds(most - least));
 }
 
-// Small runs are both the commonest and the cheapest.
+// A run of 20 peers takes a hundred times as long to simulate as one of 2, and a fault of one peer
+// matters most where there are few.
 std::size_t draw_peers(Random& random) {
-  return random.chance(0.98) ? 2 + random.below(3) : 5 + random.below(16);
+  const double draw = random.unit();
+  if (draw < 0.01) return 5 + random.below(16);
+  return draw < 0.08 ? 4 : draw < 0.33 ? 3 : 2;
 }
 
 RunPlan draw_run(Random& random, std::uint64_t seed) {
@@ -70,10 +73,10 @@ void add_bad_input(TrialPlan& plan, Random& random) {
 
 }  // namespace
 
-TrialPlan TrialPlan::draw(std::uint64_t seed) {
+TrialPlan TrialPlan::draw(std::uint64_t seed, std::optional<std::size_t> peers) {
   Random random(seed);
   TrialPlan plan;
-  plan.peers = draw_peers(random);
+  plan.peers = peers.value_or(draw_peers(random));
   plan.run = draw_run(random, seed);
   const std::size_t last = plan.peers - 1;
   const double family = random.unit();

@@ -39,7 +39,8 @@ struct TrialPlan {
   std::optional<std::size_t> oversleeper;
   bool others_leave = false;
 
-  static TrialPlan draw(std::uint64_t seed);
+  // Requires: at least 2 peers, if their number is given.
+  static TrialPlan draw(std::uint64_t seed, std::optional<std::size_t> peers = std::nullopt);
 
   bool has(TrainingFault::Kind kind, std::size_t peer) const;
   // When the last fault ends that can keep peers apart. Zero if there is none.

@@ -1,6 +1,6 @@
 // Admission: takes a Trainer's submission through the rounds of one step. It tells each group about
-// the contribution, applies the group's verdict (verdict.hpp) to its weight, and keeps track of what
-// the vector has become. It does no I/O. One thread: the loop's.
+// the contribution, applies the group's verdict (verdict.hpp) to its weight, and keeps track of
+// what the vector has become. It does no I/O. One thread: the loop's.
 #pragma once
 
 #include <cstddef>
@@ -46,7 +46,7 @@ class Admission final : public Reviewer {
   // Of the latest round.
   std::vector<Provenance> members_;
   std::size_t self_ = 0;
-  Verdict verdict_;
+  GroupVerdict verdict_;
   std::optional<Group> group_for_state_;
 };
 

@@ -62,7 +62,7 @@ std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t
   return std::nullopt;
 }
 
-void find_outliers(std::span<const Provenance> members, double factor, Verdict& verdict) {
+void find_outliers(std::span<const Provenance> members, double factor, GroupVerdict& verdict) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     std::optional<Excess>& outlier = verdict.members[i].outlier;
     for (const std::size_t gauge : {movement_gauge, update_gauge, estimates_gauge}) {
@@ -79,7 +79,7 @@ bool has_sound_state(const Provenance& member, const MemberVerdict& verdict, Ave
 }
 
 void compare_states(std::span<const Provenance> members, const VerdictRules& rules,
-                    Verdict& verdict) {
+                    GroupVerdict& verdict) {
   const Provenance* best = nullptr;
   double movement = 0;
   for (std::size_t i = 0; i < members.size(); ++i) {
@@ -103,7 +103,7 @@ void compare_states(std::span<const Provenance> members, const VerdictRules& rul
 }
 
 // A slow device is always some steps behind, with little weight, and loses none of it here.
-void assign_weights(std::span<const Provenance> members, Averaged what, Verdict& verdict) {
+void assign_weights(std::span<const Provenance> members, Averaged what, GroupVerdict& verdict) {
   const auto is_stale = [&](std::size_t i) {
     return verdict.members[i].missed > 0 && !(what == Averaged::change && members[i].is_mean);
   };
@@ -132,8 +132,8 @@ double steps_behind(double work, double best_work, double step_work) {
   return step_work > 0 ? std::floor((best_work - work) / step_work + 0.25) : 1;
 }
 
-Verdict verdict_on(std::span<const Provenance> members, const VerdictRules& rules) {
-  Verdict verdict;
+GroupVerdict verdict_on(std::span<const Provenance> members, const VerdictRules& rules) {
+  GroupVerdict verdict;
   verdict.members.resize(members.size());
   for (const Provenance& member : members) {
     verdict.step_work = std::max(verdict.step_work, member.step_work);
@@ -144,8 +144,8 @@ Verdict verdict_on(std::span<const Provenance> members, const VerdictRules& rule
   return verdict;
 }
 
-Magnitude usual_after(std::span<const Provenance> members, const Verdict& verdict, std::size_t self,
-                      std::size_t gauge, double outlier_factor) {
+Magnitude usual_after(std::span<const Provenance> members, const GroupVerdict& verdict,
+                      std::size_t self, std::size_t gauge, double outlier_factor) {
   std::vector<Magnitude> now;
   std::vector<Magnitude> before;
   for (std::size_t i = 0; i < members.size(); ++i) {

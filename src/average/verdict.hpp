@@ -30,7 +30,7 @@ struct MemberVerdict {
   double factor = 0;         // of its weight
 };
 
-struct Verdict {
+struct GroupVerdict {
   std::vector<MemberVerdict> members;
   double best_work = 0;
   double step_work = 0;
@@ -42,13 +42,13 @@ struct VerdictRules {
   std::uint32_t grid_dimensions = 1;
 };
 
-Verdict verdict_on(std::span<const Provenance> members, const VerdictRules& rules);
+GroupVerdict verdict_on(std::span<const Provenance> members, const VerdictRules& rules);
 
 // By how many whole steps a state with `work` is behind one with `best_work`.
 double steps_behind(double work, double best_work, double step_work);
 
 // What is usual after this round, for member `self`.
-Magnitude usual_after(std::span<const Provenance> members, const Verdict& verdict, std::size_t self,
-                      std::size_t gauge, double outlier_factor);
+Magnitude usual_after(std::span<const Provenance> members, const GroupVerdict& verdict,
+                      std::size_t self, std::size_t gauge, double outlier_factor);
 
 }  // namespace moshpit

@@ -48,9 +48,10 @@ double distance_between(std::span<const float> one, std::span<const float> other
   return root_of_squares(one.size(), [&](std::size_t i) { return double{one[i]} - other[i]; });
 }
 
-// A count sketch: each value is added to one lane with a pseudo-random factor of mean 0 and variance
-// 1. The factors of a block repeat, with another sign for each block and lane, so that they stay in
-// the cache. They are not just 1 and -1, because equal differences could then cancel exactly.
+// A count sketch: each value is added to one lane with a pseudo-random factor of mean 0 and
+// variance 1. The factors of a block repeat, with another sign for each block and lane, so that
+// they stay in the cache. They are not just 1 and -1, because equal differences could then cancel
+// exactly.
 Sketch sketch_of(std::span<const float> values) {
   constexpr std::size_t block_size = 1024;
   Random random(1);

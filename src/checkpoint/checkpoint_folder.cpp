@@ -184,14 +184,15 @@ std::optional<CheckpointHeader> read_header(FileSystem& files, const std::string
   return std::move(beginning->header);
 }
 
-Error overwrites_last_good(const Verdict& verdict, const std::string& file) {
+Error overwrites_last_good(const HealthVerdict& verdict, const std::string& file) {
   return Error(ErrorCode::invalid_argument,
                fmt::format("The checkpoint was not saved because training has diverged ({}), and "
                            "it would replace the last good one, {}.",
                            verdict.reason, file));
 }
 
-std::string warning_of(const Verdict& verdict, const std::string& file, const std::string& good) {
+std::string warning_of(const HealthVerdict& verdict, const std::string& file,
+                       const std::string& good) {
   if (verdict.health == Health::diverged) {
     return fmt::format(
         "Training has diverged in {} ({}), so the last good checkpoint is loaded instead: {}. "
@@ -380,7 +381,7 @@ Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredChe
   for (auto one = stored.rbegin(); one != stored.rend(); ++one) {
     if (last_good && one->step > *last_good) continue;
     const std::string file = file_of(one->step);
-    const Verdict verdict = one->verdict();
+    const HealthVerdict verdict = one->verdict();
     if (verdict.health != Health::good && verdict.last_good_step < one->step) {
       loaded.skipped.push_back(warning_of(verdict, file, file_of(verdict.last_good_step)));
       if (verdict.health == Health::diverged) {
@@ -404,7 +405,7 @@ Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredChe
 std::optional<Divergence> CheckpointFolder::divergence() {
   const auto stored = survey(nullptr);
   if (!stored || stored->empty()) return std::nullopt;
-  const Verdict verdict = stored->back().verdict();
+  const HealthVerdict verdict = stored->back().verdict();
   if (verdict.health != Health::diverged) return std::nullopt;
   return Divergence{verdict.reason, file_of(verdict.last_good_step)};
 }

@@ -86,7 +86,7 @@ void extend(Trend& trend, std::uint64_t step, std::optional<double> value) {
   trend.last_good = sample;
 }
 
-Verdict verdict_on(const Trend& trend, const char* measure) {
+HealthVerdict verdict_on(const Trend& trend, const char* measure) {
   if (trend.health == Health::good || !trend.last_good) return {};
   return {trend.health, trend.last_good->step,
           fmt::format("{} rose from {:.3g} to {:.3g}", measure, trend.last_good->value,
@@ -146,9 +146,9 @@ void DivergenceWatch::forget_all_but(const std::set<std::uint64_t>& steps) {
   }
 }
 
-Verdict DivergenceWatch::verdict() const {
-  const Verdict size = verdict_on(record_.size, "the largest parameter");
-  const Verdict loss = verdict_on(record_.loss, "the loss");
+HealthVerdict DivergenceWatch::verdict() const {
+  const HealthVerdict size = verdict_on(record_.size, "the largest parameter");
+  const HealthVerdict loss = verdict_on(record_.loss, "the loss");
   if (size.health != loss.health) return size.health > loss.health ? size : loss;
   return size.last_good_step <= loss.last_good_step ? size : loss;
 }

@@ -34,7 +34,7 @@ std::size_t parameters_in(const Checkpoint& checkpoint);
 // Sections other than the state are not looked at.
 Measures measures_of(const Checkpoint& checkpoint, std::size_t parameters);
 
-struct Verdict {
+struct HealthVerdict {
   Health health = Health::good;
   std::uint64_t last_good_step = 0;  // only if the health is not good
   std::string reason{};              // likewise, such as "the loss rose from 0.06 to 2.3"
@@ -50,7 +50,7 @@ class DivergenceWatch {
   void forget_all_but(const std::set<std::uint64_t>& steps);
 
   // Of the latest checkpoint.
-  Verdict verdict() const;
+  HealthVerdict verdict() const;
   // The steps of the checkpoints that must not be removed: at most two, and none in a healthy run.
   std::set<std::uint64_t> protected_steps() const;
   const HealthRecord& record() const { return record_; }

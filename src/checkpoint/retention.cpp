@@ -5,7 +5,7 @@
 namespace moshpit {
 namespace {
 
-Verdict newest_verdict(const std::vector<StoredCheckpoint>& stored) {
+HealthVerdict newest_verdict(const std::vector<StoredCheckpoint>& stored) {
   for (auto one = stored.rbegin(); one != stored.rend(); ++one) {
     if (one->watch) return one->verdict();
   }
@@ -30,7 +30,7 @@ DivergenceWatch watch_before(const std::vector<StoredCheckpoint>& stored, const 
 Retention::Retention(const std::vector<StoredCheckpoint>& stored, const RunId& run,
                      const Measures& measures)
     : step_(measures.step) {
-  const Verdict newest = newest_verdict(stored);
+  const HealthVerdict newest = newest_verdict(stored);
   for (const StoredCheckpoint& one : stored) {
     const bool is_bad = newest.health == Health::diverged && one.step > newest.last_good_step;
     if (!is_bad || (one.run == run && one.step <= step_)) {
@@ -45,7 +45,7 @@ Retention::Retention(const std::vector<StoredCheckpoint>& stored, const RunId& r
 }
 
 bool Retention::overwrites_last_good() const {
-  const Verdict verdict = watch_.verdict();
+  const HealthVerdict verdict = watch_.verdict();
   return verdict.health == Health::diverged && verdict.last_good_step == step_;
 }
 

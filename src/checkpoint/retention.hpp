@@ -20,7 +20,7 @@ struct StoredCheckpoint {
   RunId run{};
   std::optional<DivergenceWatch> watch{};  // empty if the file cannot be judged
 
-  Verdict verdict() const { return watch ? watch->verdict() : Verdict(); }
+  HealthVerdict verdict() const { return watch ? watch->verdict() : HealthVerdict(); }
 };
 
 class Retention {

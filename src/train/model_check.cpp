@@ -38,12 +38,6 @@ std::optional<Error> check_attachments(const RunPlan& plan, const TrainedModel& 
                            model.attachments.size(), plan.attachments));
 }
 
-// A model whose layout has a line "changed ..." sends only the buffers that training changes, and
-// itself refuses int8 for those.
-bool tracks_changed_buffers(const TrainedModel& model) {
-  return model.layout.find("\nchanged ") != std::string::npos;
-}
-
 std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model) {
   if (!model.optimizer_step) {
     return Error(ErrorCode::invalid_argument,
@@ -69,7 +63,7 @@ std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model)
                  "In collective mode all peers make the same optimizer step, so the optimizer "
                  "state cannot stay local: average it too, or choose another mode.");
   }
-  if (codec == Codec::int8 && !model.statistics.empty() && !tracks_changed_buffers(model)) {
+  if (codec == Codec::int8 && !model.statistics.empty() && !model.guards_statistics) {
     return Error(ErrorCode::incompatible,
                  "int8 rounds small running variances in the model's buffers (BatchNorm) to zero: "
                  "start the run with another codec for the state.");

@@ -36,8 +36,9 @@ constexpr double elements_hashed_a_second = 1e8;
 // Others grant everybody more than this: how long exactly need not be told after each batch.
 constexpr Duration short_absence = std::chrono::milliseconds(100);
 
-// The weight of the latest batch in the loss that a checkpoint notes.
-constexpr double loss_smoothing = 0.05;
+// The loss that a checkpoint notes is a mean of about so many, so that no lucky batch sets the
+// mark.
+constexpr std::uint64_t losses_smoothed = 20;
 
 constexpr const char* work_note = "work";
 
@@ -101,8 +102,9 @@ class Trainer::Work {
   Training training_;
   std::optional<StepHandle> under_way_;
   WorkSpeed speed_;
-  std::optional<double> loss_;  // smoothed
-  double progress_ = 0;         // the most so far
+  std::uint64_t losses_ = 0;
+  double loss_ = 0;      // smoothed
+  double progress_ = 0;  // the most so far
   Time batch_began_;
   Absence absence_;          // of the caller
   bool told_short_ = false;  // it is, as far as the others know
@@ -195,7 +197,9 @@ Checkpoint Trainer::Work::checkpoint() {
   checkpoint.step = last > 0 ? std::min(training_.steps_begun(), last) : training_.steps_begun();
   checkpoint.local_steps = training_.local_steps();
   checkpoint.notes.emplace_back(work_note, fmt::format("{}", training_.work()));
-  if (loss_) checkpoint.notes.emplace_back("loss", fmt::format("{}", *loss_));
+  checkpoint.notes.emplace_back(parameters_note, std::to_string(training_.parameters()));
+  if (losses_ >= losses_smoothed)
+    checkpoint.notes.emplace_back(loss_note, fmt::format("{}", loss_));
   checkpoint.sections.push_back({state_section, training_.state()});
   if (const auto attached = attachments_.read(); !attached.empty()) {
     checkpoint.sections.push_back({attachments_section, {attached.begin(), attached.end()}});
@@ -213,7 +217,9 @@ std::vector<StepReport> Trainer::Work::after_batch(double samples, std::optional
   if (!(samples > 0) || !std::isfinite(samples)) samples = 0;
   absence_.is_back(RealLoop::now());
   training_.add_batch(samples);
-  if (loss && std::isfinite(*loss)) loss_ = std::lerp(loss_.value_or(*loss), *loss, loss_smoothing);
+  if (loss && std::isfinite(*loss)) {
+    loss_ += (*loss - loss_) / static_cast<double>(std::min(++losses_, losses_smoothed));
+  }
   if (loss) peer_.publish_progress(training_.local_steps(), *loss);
   speed_.worked(samples, RealLoop::now() - batch_began_);
   tell_work();

@@ -23,7 +23,8 @@ constexpr std::uint64_t closing_steps = 8;
 // Added to the samples behind averaged parameters, so that a step in which nobody had time to work
 // still averages.
 constexpr double least_weight = 1;
-// Work that no step has taken in adds up for so many steps. Beyond that it would outweigh everybody.
+// Work that no step has taken in adds up for so many steps. Beyond that it would outweigh
+// everybody.
 constexpr double steps_that_add_up = 8;
 
 void zero_unless_finite(std::span<float> values) {
@@ -40,11 +41,11 @@ double steps_of_work(const RunPlan& plan, std::uint64_t step) {
 
 Training::AnyMode Training::mode_of(const RunPlan& plan, const TrainedModel& model,
                                     std::uint64_t step) {
-  static_assert(Mode<LocalSgd> && Mode<CollectiveBatch> && Mode<OuterSteps>);
+  static_assert(Mode<MoshpitSgd> && Mode<CollectiveBatch> && Mode<OuterSteps>);
   fetch_state(model);
   if (plan.mode == TrainingMode::collective) return CollectiveBatch(plan, model);
   if (plan.mode == TrainingMode::outer) return OuterSteps(plan, model);
-  return LocalSgd(plan, model, step);
+  return MoshpitSgd(plan, model, step);
 }
 
 Training::Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, Standing standing,
@@ -254,7 +255,7 @@ std::vector<float> Training::state() {
       makes_local_steps() && (lineage_.is_far_out(update(work), plan_.outlier_factor) ||
                               !all_finite(shared_optimizer_state()));
   if (!is_broken) return state;
-  if (const auto* const local = std::get_if<LocalSgd>(&mode_)) {
+  if (const auto* const local = std::get_if<MoshpitSgd>(&mode_)) {
     std::fill(std::ranges::copy(local->latest_mean(), state.begin()).out, state.end(), 0.0F);
   }
   std::ranges::copy(buffers_.remembered(),

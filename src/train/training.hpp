@@ -1,7 +1,7 @@
 // Training: decides when a peer averages, what it hands over and what it makes of the outcome. What
 // differs between the three modes is in their own types (mode.hpp). Its driver does the local work
-// and runs the steps: Trainer in the real world, a coroutine in the simulated one. Pure; the model's
-// memory is read and changed only inside these functions.
+// and runs the steps: Trainer in the real world, a coroutine in the simulated one. Pure; the
+// model's memory is read and changed only inside these functions.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@
 #include "train/buffers.hpp"
 #include "train/collective_batch.hpp"
 #include "train/lineage.hpp"
-#include "train/local_sgd.hpp"
+#include "train/moshpit_sgd.hpp"
 #include "train/outer_steps.hpp"
 #include "train/step_under_way.hpp"
 #include "train/warnings.hpp"
@@ -88,6 +88,7 @@ class Training {
   // As load_state(), for one that others gave.
   void take_up(const RunState& downloaded);
 
+  std::size_t parameters() const { return model_.parameters.size(); }
   Standing standing() const { return lineage_.standing(); }
   double work() const { return lineage_.work(); }  // the samples behind the state
   std::uint64_t steps_begun() const { return steps_begun_; }
@@ -103,7 +104,7 @@ class Training {
   std::vector<std::string> take_warnings() { return warnings_.take(); }
 
  private:
-  using AnyMode = std::variant<LocalSgd, CollectiveBatch, OuterSteps>;
+  using AnyMode = std::variant<MoshpitSgd, CollectiveBatch, OuterSteps>;
   static AnyMode mode_of(const RunPlan& plan, const TrainedModel& model, std::uint64_t step);
 
   // Whether all peers hold the same parameters between steps, and average changes of them.

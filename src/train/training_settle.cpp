@@ -82,7 +82,8 @@ void Training::take_state(const EndedStep& step) {
   if (has_replicas() && !replaced_nothing(step.outcome)) lineage_.note_replica(shared_parameters());
 }
 
-// It is the state before the step's change. A healthy peer keeps its buffers, which follow its data.
+// It is the state before the step's change. A healthy peer keeps its buffers, which follow its
+// data.
 void Training::take_group_state(const Values& state, bool keeps_work) {
   StepOutcome whole;
   whole.values = state;
@@ -107,8 +108,8 @@ void Training::put_back(const StepUnderWay& step) {
   waiting_ += step.work;
 }
 
-// With all that the optimizer keeps to itself: one moment without the other would make the next step
-// a leap.
+// With all that the optimizer keeps to itself: one moment without the other would make the next
+// step a leap.
 void Training::discard_work() {
   std::visit([](auto& mode) { mode.discard_work(); }, mode_);
   std::ranges::fill(model_.own_memory, 0.0F);

@@ -1,5 +1,5 @@
-// Warnings: what training has to tell the user. A cause that persists is reported the 1st, 2nd, 4th,
-// 8th ... time, so that it neither floods a log nor is forgotten. Pure.
+// Warnings: what training has to tell the user. A cause that persists is reported the 1st, 2nd,
+// 4th, 8th ... time, so that it neither floods a log nor is forgotten. Pure.
 #pragma once
 
 #include <bit>

@@ -1,10 +1,14 @@
 // Runs seeded training trials under the training checker. The exit code is 1 if it found anything.
-//   check_training FIRST_SEED COUNT   one line for each seed with findings, and the totals
-//   check_training SEED               each step of each peer in that seed
+//   check_training FIRST_SEED COUNT [PEERS]
+// It prints one line for each seed with findings, and the totals. A count of 1 also shows each step
+// of each peer. Without PEERS, each seed draws 2 to 20.
+#include <algorithm>
 #include <cstdint>
+#include <cstdio>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -16,22 +20,15 @@
 namespace moshpit::sim {
 namespace {
 
-int replay(std::uint64_t seed) {
-  const TrialPlan plan = TrialPlan::draw(seed);
-  fmt::print("{}\n", plan.text());
-  const auto print = [](const std::string& line) { fmt::print("{}\n", line); };
-  const auto findings = run_training_trial(plan, seed, print).findings;
-  for (const Finding& finding : findings) fmt::print("{}: {}\n", finding.judge, finding.sentence);
-  return findings.empty() ? 0 : 1;
-}
-
-int check(std::uint64_t first, std::uint64_t count) {
+int check(std::uint64_t first, std::uint64_t count, std::optional<std::size_t> peers) {
+  std::function<void(const std::string&)> log;
+  if (count == 1) log = [](const std::string& line) { fmt::print("{}\n", line); };
   std::map<std::string, std::size_t> failed_seeds;
   std::size_t compared = 0;
   Hasher traces;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    const TrialPlan plan = TrialPlan::draw(seed);
-    const TrainingTrialOutcome outcome = run_training_trial(plan, seed);
+    const TrialPlan plan = TrialPlan::draw(seed, peers);
+    const TrainingTrialOutcome outcome = run_training_trial(plan, seed, log);
     compared += outcome.steps_compared;
     traces.add(outcome.trace);
     std::set<std::string> checks;
@@ -40,6 +37,7 @@ int check(std::uint64_t first, std::uint64_t count) {
       ++failed_seeds[finding.judge];
       fmt::print("training seed {}: {}: {} ({})\n", seed, finding.judge, finding.sentence,
                  plan.text());
+      std::fflush(stdout);
     }
   }
   fmt::print("{} seeds, replicas compared in {} steps, trace {}, seeds with findings: {}\n", count,
@@ -52,8 +50,10 @@ int check(std::uint64_t first, std::uint64_t count) {
 
 int main(int argc, char** argv) {
   moshpit::sim::prefer_large_pages();
-  if (argc == 2) return moshpit::sim::replay(std::stoull(argv[1]));
-  if (argc == 3) return moshpit::sim::check(std::stoull(argv[1]), std::stoull(argv[2]));
-  fmt::print(stderr, "Usage: check_training FIRST_SEED COUNT, or check_training SEED\n");
+  std::optional<std::size_t> peers;
+  if (argc == 4) peers = std::max<std::size_t>(2, std::stoull(argv[3]));
+  if (argc == 3 || argc == 4)
+    return moshpit::sim::check(std::stoull(argv[1]), std::stoull(argv[2]), peers);
+  fmt::print(stderr, "Usage: check_training FIRST_SEED COUNT [PEERS]\n");
   return 2;
 }

@@ -1,4 +1,4 @@
-// LocalSgd: the mode moshpit_sgd. The optimizer steps after each batch, and every averaging step
+// MoshpitSgd: the mode moshpit_sgd. The optimizer steps after each batch, and every averaging step
 // averages the state itself. Pure.
 #pragma once
 
@@ -14,9 +14,9 @@
 
 namespace moshpit {
 
-class LocalSgd {
+class MoshpitSgd {
  public:
-  LocalSgd(const RunPlan& plan, TrainedModel model, std::uint64_t step);
+  MoshpitSgd(const RunPlan& plan, TrainedModel model, std::uint64_t step);
 
   bool add_batch(double samples);
   Magnitude update(const LocalWork& work) const;

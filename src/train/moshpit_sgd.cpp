@@ -1,4 +1,4 @@
-#include "train/local_sgd.hpp"
+#include "train/moshpit_sgd.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -9,24 +9,24 @@
 
 namespace moshpit {
 
-LocalSgd::LocalSgd(const RunPlan& plan, TrainedModel model, std::uint64_t step)
+MoshpitSgd::MoshpitSgd(const RunPlan& plan, TrainedModel model, std::uint64_t step)
     : model_(std::move(model)), last_step_(plan.steps) {
   if (plan.slow_momentum > 0) slow_momentum_.emplace(plan.slow_momentum);
   restart(step);
 }
 
-bool LocalSgd::add_batch(double) {
+bool MoshpitSgd::add_batch(double) {
   if (!has_finite_gradients(model_)) return false;
   model_.optimizer_step();
   return true;
 }
 
-Magnitude LocalSgd::update(const LocalWork& work) const {
+Magnitude MoshpitSgd::update(const LocalWork& work) const {
   return {distance_between(model_.parameters, carried_),
           std::max(1.0, static_cast<double>(work.batches))};
 }
 
-void LocalSgd::take_parameters(const EndedStep& step) {
+void MoshpitSgd::take_parameters(const EndedStep& step) {
   const StepOutcome& outcome = step.outcome;
   const auto given = step.given.first(carried_.size());
   if (step.keeps_work) {
@@ -44,12 +44,12 @@ void LocalSgd::take_parameters(const EndedStep& step) {
   }
 }
 
-void LocalSgd::discard_work() {
+void MoshpitSgd::discard_work() {
   std::ranges::copy(carried_, model_.parameters.begin());
   std::ranges::fill(model_.optimizer_state, 0.0F);
 }
 
-void LocalSgd::restart(std::uint64_t step) {
+void MoshpitSgd::restart(std::uint64_t step) {
   carried_.assign(model_.parameters.begin(), model_.parameters.end());
   if (slow_momentum_) slow_momentum_->begin(model_.parameters, step);
 }
