@@ -14,17 +14,17 @@ void step_alone(CountingPeer& peer, int steps, std::uint64_t newest = 0) {
 TEST(Lineage, APeerThatReturnsDoesNotRollTheRunBack) {
   for (const auto mode : all_modes) {
     for (const int missed : {3, 20, 500}) {
-      CountingPeer worker(mode);
+      CountingPeer runner(mode);
       CountingPeer sleeper(mode);
-      step_all({&worker, &sleeper}, 2);
-      step_alone(worker, missed + 5);
-      step_alone(sleeper, 5, worker.training.steps_begun() + 1);
+      step_all({&runner, &sleeper}, 2);
+      step_alone(runner, missed + 5);
+      step_alone(sleeper, 5, runner.training.steps_begun() + 1);
       for (int step = 0; step < 20; ++step) {
-        const float before = worker.count();
-        step_all({&worker, &sleeper}, 1);
-        EXPECT_GE(worker.count(), before) << static_cast<int>(mode) << ", " << missed;
+        const float before = runner.count();
+        step_all({&runner, &sleeper}, 1);
+        EXPECT_GE(runner.count(), before) << static_cast<int>(mode) << ", " << missed;
       }
-      EXPECT_EQ(sleeper.count(), worker.count());
+      EXPECT_EQ(sleeper.count(), runner.count());
     }
   }
 }
@@ -62,14 +62,14 @@ TEST(Lineage, ReplicasThatAgreeSendNoStateBesideTheirChanges) {
 }
 
 TEST(Lineage, WhoIsLateForStalerPeersKeepsItsState) {
-  CountingPeer worker(TrainingMode::moshpit_sgd);
+  CountingPeer runner(TrainingMode::moshpit_sgd);
   CountingPeer sleeper(TrainingMode::moshpit_sgd);
-  step_alone(worker, 10);
-  const StepRequest late = worker.work_and_begin();
-  const float before = worker.count();
-  worker.training.settle(left_out_beside(late, sleeper.work_and_begin(late.step)));
-  EXPECT_EQ(worker.count(), before);
-  EXPECT_EQ(worker.training.work(), 10 * CountingPeer::samples_of_a_period);
+  step_alone(runner, 10);
+  const StepRequest late = runner.work_and_begin();
+  const float before = runner.count();
+  runner.training.settle(left_out_beside(late, sleeper.work_and_begin(late.step)));
+  EXPECT_EQ(runner.count(), before);
+  EXPECT_EQ(runner.training.work(), 10 * CountingPeer::samples_of_a_period);
 }
 
 TEST(Lineage, ADownloadedStateHasTheWorkOfItsDonor) {

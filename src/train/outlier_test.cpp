@@ -77,15 +77,15 @@ TEST(Outlier, ALonePeerAcceptsALastingChangeAfterSomeSteps) {
 
 TEST(Outlier, APeerThatIsAheadDoesNotResynchroniseToAStaleOne) {
   for (const auto mode : all_modes) {
-    CountingPeer worker(mode);
+    CountingPeer runner(mode);
     CountingPeer sleeper(mode);
-    step_all({&worker, &sleeper}, 2);
-    step_all({&worker}, 10);
-    const float before = worker.count();
-    worker.gradient = 1e30F;
-    step_all({&worker, &sleeper}, 1);
-    EXPECT_GE(worker.count(), before);
-    EXPECT_LT(worker.count(), 2 * before);
+    step_all({&runner, &sleeper}, 2);
+    step_all({&runner}, 10);
+    const float before = runner.count();
+    runner.gradient = 1e30F;
+    step_all({&runner, &sleeper}, 1);
+    EXPECT_GE(runner.count(), before);
+    EXPECT_LT(runner.count(), 2 * before);
   }
 }
 
