@@ -96,7 +96,14 @@ Result<TrainedModel> fit_to_plan(const RunPlan& plan, TrainedModel model) {
   if (model.arranged_as && model.layout != plan.layout) {
     Result<TrainedModel> arranged = model.arranged_as(plan.layout);
     if (!arranged) return arranged;
-    model = *std::move(arranged);
+    // The caller may have wrapped the callbacks or set own_memory, so those stay.
+    model.parameters = arranged->parameters;
+    model.gradients = arranged->gradients;
+    model.statistics = arranged->statistics;
+    model.optimizer_state = arranged->optimizer_state;
+    model.attachments = arranged->attachments;
+    model.layout = arranged->layout;
+    model.frozen = arranged->frozen;
   }
   if (plan.attachments == 0) model.attachments = {};
   for (const auto check : {check_layout, check_model, check_attachments}) {

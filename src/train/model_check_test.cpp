@@ -1,0 +1,37 @@
+#include "train/model_check.hpp"
+
+#include <gtest/gtest.h>
+#include <string>
+
+#include "test/support/training_test_model.hpp"
+
+namespace moshpit {
+namespace {
+
+TEST(ModelCheck, AnotherLayoutIsRefusedWithItsFirstDifference) {
+  TestModel model;
+  TrainedModel trained = model.trained();
+  trained.layout = "a [2]\nb [3]";
+  const RunPlan plan = plan_for(trained, TrainingMode::outer);
+  EXPECT_TRUE(fit_to_plan(plan, trained).ok());
+  trained.layout = "a [2]\nc [3]";
+  const std::string message = fit_to_plan(plan, trained).error().message();
+  EXPECT_TRUE(message.starts_with("This model has 'c [3]' where the run's has 'b [3]'")) << message;
+}
+
+TEST(ModelCheck, AModelThatIsRearrangedKeepsTheCallersOptimizerStep) {
+  TestModel model;
+  const RunPlan plan = plan_for(model.trained(), TrainingMode::outer);
+  TrainedModel trained = model.trained();
+  trained.layout = "a [5]";
+  trained.arranged_as = [&](const std::string&) -> Result<TrainedModel> { return model.trained(); };
+  bool is_wrapped = false;
+  trained.optimizer_step = [&] { is_wrapped = true; };
+  const TrainedModel fitted = fit_to_plan(plan, trained).value();
+  EXPECT_EQ(fitted.layout, "");
+  fitted.optimizer_step();
+  EXPECT_TRUE(is_wrapped);
+}
+
+}  // namespace
+}  // namespace moshpit
