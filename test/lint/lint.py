@@ -20,12 +20,16 @@ PYTORCH = ROOT / "build" / "pytorch" / "bin" / "python3"
 
 # The build compiles whole folders as one unit, so its compile commands name no single file.
 COMPILER_FLAGS = [
-    "-xc++", "-std=c++20", "-Wno-pragma-once-outside-header", '-DMOSHPIT_VERSION="0"',
-    "-I.", "-Isrc", "-Iinclude", "-isystem", "build/release",
+    "-xc++", "-std=c++20", "-ferror-limit=0", "-Wno-pragma-once-outside-header",
+    '-DMOSHPIT_VERSION="0"', "-I.", "-Isrc", "-Iinclude", "-isystem", "build/release",
     "-isystem", "/usr/include/eigen3",
     "-isystem", "/usr/include/torch/csrc/api/include",
     "-isystem", sysconfig.get_path("include"),
 ]
+
+# LibTorch's headers take clang minutes, so the files that need them are checked as one unit. clang
+# also finds errors in those headers as C++20, which are not ours to fix.
+LIBTORCH_UNIT = "build/lint_libtorch.cpp"
 
 
 def new_files() -> list[str]:
@@ -55,16 +59,26 @@ def tool(name: str) -> str:
     return path
 
 
+def needs_libtorch(path: str) -> bool:
+    return "torch" in Path(path).parts[:-1]
+
+
 def clang_tidy_commands(paths: list[str]) -> list[list[str]]:
     """A header is checked as part of the sources that include it, or else on its own."""
-    sources = [path for path in paths if path.endswith(".cpp")]
-    headers = [path for path in paths if path.endswith(".hpp")]
+    files = [path for path in paths if path.endswith((".cpp", ".hpp"))]
+    sources = [path for path in files if path.endswith(".cpp")]
     text = "".join((ROOT / path).read_text() for path in sources)
-    alone = [path for path in headers if f'"{re.sub("^(src|include)/", "", path)}"' not in text]
-    header_filter = "|".join(f"(^|/){re.escape(path)}$" for path in headers)
+    units = [path for path in files if f'"{re.sub("^(src|include)/", "", path)}"' not in text]
+    together = [path for path in units if needs_libtorch(path)]
+    units = [path for path in units if not needs_libtorch(path)]
+    if together:
+        lines = (f'#include "{path}"  // NOLINT\n' for path in together)
+        (ROOT / LIBTORCH_UNIT).write_text("".join(lines))
+        units.insert(0, LIBTORCH_UNIT)
+    header_filter = "|".join(f"(^|/){re.escape(path)}$" for path in files)
     start = [tool("clang-tidy-14"), "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
              f"--header-filter={header_filter}"]
-    return [[*start, path, "--", *COMPILER_FLAGS] for path in sources + alone]
+    return [[*start, path, "--", *COMPILER_FLAGS] for path in units]
 
 
 def python_commands(paths: list[str]) -> list[list[str]]:
@@ -81,9 +95,13 @@ def python_commands(paths: list[str]) -> list[list[str]]:
 
 def passes(command: list[str]) -> bool:
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    if result.returncode != 0:
+    is_clean = result.returncode == 0
+    if LIBTORCH_UNIT in command and result.returncode == 1:
+        places = re.findall(r"^(\S+):\d+:\d+: error:", result.stdout, re.MULTILINE)
+        is_clean = bool(places) and all(place.startswith("/usr/") for place in places)
+    if not is_clean:
         print(result.stdout + result.stderr, flush=True)
-    return result.returncode == 0
+    return is_clean
 
 
 def main() -> int:
