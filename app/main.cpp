@@ -16,11 +16,11 @@ int main(int argc, char** argv) {
       "moshpit trains one model on many unequal, unreliable machines, without a coordinator.");
   program.footer(
       "Examples:\n"
-      "  moshpit demo                      train with 8 local processes; 2 are killed, 1 joins\n"
-      "  moshpit run --data fashion-mnist  start a run and print its invite\n"
-      "  moshpit join INVITE               join that run from another terminal or machine\n"
-      "  moshpit status INVITE             list the peers and their progress\n"
-      "  moshpit watch INVITE              follow the run in a browser\n"
+      "  moshpit demo                        train with 8 processes; 2 are killed, 1 joins\n"
+      "  moshpit run --data ./fashion-mnist  start a run and print its invite\n"
+      "  moshpit join INVITE                 join that run from another terminal or machine\n"
+      "  moshpit status INVITE               list the peers and their progress\n"
+      "  moshpit watch INVITE                follow the run in a browser\n"
       "Run 'moshpit COMMAND --help' for the options of a command.");
   program.name("moshpit");
   moshpit::Layers layers;

@@ -36,14 +36,18 @@ void declare_demo(CLI::App& program, int& exit_code) {
   command->add_option("--peers", options->peers, "Number of peer processes")
       ->capture_default_str()
       ->check(CLI::Range(1, 64));
-  command->add_option("--steps", options->steps, "Optimizer steps, summed over all peers")
+  command
+      ->add_option("--steps", options->steps,
+                   "Length of the run, in optimizer steps summed over all peers (unlike in "
+                   "'moshpit run', which counts them per peer)")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
   command->add_option("--period", options->period, "Local steps between averaging steps")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
   command->add_option("--data", options->data,
-                      "Folder of MNIST (IDX) files, gzipped or not (default: synthetic digits)");
+                      "Folder of MNIST (IDX) files, gzipped or not; nothing is downloaded "
+                      "(default: synthetic digits)");
   command
       ->add_option("--kill-after", options->kill_after,
                    "Kill one peer after this fraction of the run, and the first peer after twice "
@@ -51,7 +55,9 @@ void declare_demo(CLI::App& program, int& exit_code) {
       ->capture_default_str()
       ->check(number_from(0.0, 0.5));
   declare_codec(*command, options->codec);
-  command->add_option("--grid", options->grid, "Grid, such as 8, 3x3 or 2x2x2")
+  command
+      ->add_option("--grid", options->grid,
+                   "Layout of the averaging groups: 3x3 is 2 rounds in groups of 3, for 9 peers")
       ->capture_default_str();
   command->add_flag(
       "--check-averaging", options->check_averaging,
@@ -63,7 +69,7 @@ void declare_demo(CLI::App& program, int& exit_code) {
   command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
       "Examples:\n"
-      "  moshpit demo --data fashion-mnist\n"
+      "  moshpit demo --data ./fashion-mnist\n"
       "  moshpit demo --peers 1 --kill-after 0   single-process baseline\n"
       "  moshpit demo --check-averaging --peers 9 --grid 3x3");
   command->callback([options, &exit_code] { exit_code = run_demo(*options); });

@@ -28,7 +28,8 @@ int print_id(const IdOptions& options) {
 
 void declare_id(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<IdOptions>();
-  CLI::App* command = program.add_subcommand("id", "Print the peer id of a key file");
+  CLI::App* command = program.add_subcommand(
+      "id", "Print a key file's peer id, which names the peer in status and logs");
   command->add_option("--identity", options->identity, "Private key file, created if missing")
       ->capture_default_str();
   command->add_flag("--json", options->json, "Print one JSON object per line");

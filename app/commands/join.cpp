@@ -128,7 +128,7 @@ void declare_join(CLI::App& program, int& exit_code) {
   declare_what_the_run_has(*command);
   command->footer(
       "Examples:\n"
-      "  moshpit join moshpit1:AbCd... --data fashion-mnist\n"
+      "  moshpit join moshpit1:AbCd... --data ./fashion-mnist\n"
       "  moshpit join moshpit1:AbCd... --outbound-only   from behind NAT or a firewall");
   declare_layers(*command, options->file);
   command->callback([options, &exit_code] { exit_code = take_part_in(*options); });

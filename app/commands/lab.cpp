@@ -19,7 +19,7 @@ struct LabCommand {
 
 constexpr std::array<LabCommand, 3> lab_commands{{
     {"bench", "Measure moshpit's speed on this machine"},
-    {"experiment", "Run the paper's training experiments"},
+    {"experiment", "Run the training experiments of the Moshpit SGD paper"},
     {"simulate", "Run the protocol in a simulated network"},
 }};
 
@@ -27,7 +27,8 @@ constexpr std::array<LabCommand, 3> lab_commands{{
 
 void declare_lab_commands(CLI::App& program) {
   for (const LabCommand& command : lab_commands) {
-    program.add_subcommand(command.name, command.description)->group("Provided by moshpit-lab");
+    program.add_subcommand(command.name, command.description)
+        ->group("Provided by moshpit-lab, a separate program that script/setup builds");
   }
 }
 

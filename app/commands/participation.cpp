@@ -91,16 +91,19 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
   options.command = &command;
   declare_run_settings(command, options.settings);
   command.option_defaults()->group(this_machine);
-  command.add_option(
-      "--data", options.training.data.folder,
-      "Training data: a folder of MNIST (IDX) or CIFAR-10 files, or of images in train/CLASS/ and "
-      "val/CLASS/; for albert, a text file or folder (default: synthetic digits)");
+  command.add_option("--data", options.training.data.folder,
+                     "Training data on this machine; nothing is downloaded. A folder of MNIST "
+                     "(IDX) or CIFAR-10 files, or of images in train/CLASS/ and val/CLASS/; for "
+                     "albert, a text file or folder (default: synthetic digits)");
   command
-      .add_option("--shard", options.training.data.shard, "Train on shard I of N, counted from 0")
+      .add_option("--shard", options.training.data.shard,
+                  "Split the data into N shards and train only on shard I, counted from 0 "
+                  "(default: all the data)")
       ->capture_default_str();
   command.add_option(spellings("pieces"), options.training.data.pieces,
-                     "albert: tokenizer file, trained and written if missing. An existing one "
-                     "overrides --vocabulary. Peers with different texts must share it");
+                     "albert: SentencePiece tokenizer file. If it is missing, moshpit trains one "
+                     "on --data and writes it there; if it exists, --vocabulary is ignored. Peers "
+                     "with different texts need copies of the same file");
   command.add_option("--batch", options.training.batch, "Batch size of this peer")
       ->capture_default_str()
       ->check(CLI::Range(1, 65536));
@@ -114,9 +117,10 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
                   "use all cores")
       ->capture_default_str()
       ->check(number_from(0.01, 1.0));
-  command.add_option("--save", options.training.save,
-                     "Write the final parameters and buffers as raw fp32 "
-                     "(docs/reference/formats.md). ALBERT's tokenizer goes to FILE.pieces");
+  command.add_option(
+      "--save", options.training.save,
+      "Write the final parameters and buffers as raw fp32 values, which torch.load cannot read "
+      "(docs/reference/formats.md). ALBERT's tokenizer goes to FILE.pieces");
   command.add_option("--checkpoints", options.training.checkpoints,
                      "Write checkpoints for 'moshpit run --resume' to this folder. ALBERT's "
                      "tokenizer goes to DIR/pieces");
@@ -140,7 +144,8 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
                    "Accept no incoming connections, for a peer behind NAT or a firewall");
   command.add_option("--identity", options.peer.identity,
                      "Private key file, created if missing. It lets a restarted peer rejoin its "
-                     "run (default: a temporary key)");
+                     "run. Without it, a restarted 'moshpit run' starts a new run, and 'moshpit "
+                     "join' needs an invite that still works (default: a temporary key)");
   command.add_option("--place", options.peer.place,
                      "Preferred position on the grid (default: any free one)");
   command.add_flag("--check-averaging", options.check.enabled,

@@ -5,6 +5,8 @@
 #include <cstdio>
 #include <exception>
 #include <fcntl.h>
+#include <fmt/format.h>
+#include <string_view>
 #include <sys/resource.h>
 #include <unistd.h>
 #include <utility>
@@ -34,10 +36,71 @@ void allow_many_links() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// CLI11 reports a wrong number of values in its own notation, after the option's name.
-std::string in_plain_words(const CLI::Error& error) {
+// The text before and after the first separator. Without one, all of the text comes before.
+std::pair<std::string, std::string> split_at(const std::string& text, std::string_view separator) {
+  const std::size_t at = text.find(separator);
+  if (at == std::string::npos) return {text, ""};
+  return {text.substr(0, at), text.substr(at + separator.size())};
+}
+
+const CLI::App& chosen_command(const CLI::App& program) {
+  const CLI::App* command = &program;
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+  return *command;
+}
+
+// CLI11 says "Could not convert: --lr = fast".
+std::string wrong_type_message(const CLI::App& command, const std::string& text) {
+  const auto [name, value] = split_at(split_at(text, "Could not convert: ").second, " = ");
+  const CLI::Option* option = value.empty() ? nullptr : command.get_option_no_throw(name);
+  if (option == nullptr) return text;
+  const std::string type = split_at(option->get_type_name(), ":").first;
+  const char* needed = "another value";
+  if (type == "FLOAT") needed = "a number";
+  if (type == "INT") needed = "a whole number, written in digits";
+  if (type == "UINT") needed = "a whole number of at least 0, written in digits";
+  if (option->get_items_expected_max() == 0) needed = "true, false or no value";
+  return fmt::format("{} needs {}, but got '{}'", name, needed, value);
+}
+
+// CLI11 says "--steps: Value 1e3 not in range 1 to 8", and gives real bounds a decimal point.
+std::string wrong_range_message(const std::string& text) {
+  const auto [name, rest] = split_at(text, ": Value ");
+  const auto [value, range] = split_at(rest, " not in range ");
+  if (range.empty() || range.find('.') != std::string::npos) return text;
+  return fmt::format("{} needs a whole number from {}, written in digits, but got '{}'", name,
+                     range, value);
+}
+
+// If only one option of the command takes a value, the argument was probably meant for it.
+std::string extra_argument_message(const CLI::App& command, const std::string& argument) {
+  if (argument.starts_with('-')) return "Unknown option " + argument;
+  const auto options = command.get_options([](const CLI::Option* option) {
+    return option->nonpositional() && option->get_items_expected_max() > 0;
+  });
+  const std::string fix =
+      options.size() == 1
+          ? fmt::format("Did you mean {} {}?", options.front()->get_name(), argument)
+          : "Remove it, or put the name of its option before it";
+  return fmt::format("Unexpected argument '{}'. {}", argument, fix);
+}
+
+// Rewrites the messages that CLI11 gives in its own notation.
+std::string in_plain_words(const CLI::App& program, const CLI::Error& error) {
   std::string text = error.what();
-  if (dynamic_cast<const CLI::ArgumentMismatch*>(&error) == nullptr) return text;
+  const std::string kind = error.get_name();
+  if (kind == "ConversionError") return wrong_type_message(chosen_command(program), text);
+  if (kind == "ValidationError") return wrong_range_message(text);
+  if (kind == "ExcludesError") {
+    const auto [one, other] = split_at(text, " excludes ");
+    return fmt::format("Pass either {} or {}, not both", one, other);
+  }
+  if (dynamic_cast<const CLI::ExtrasError*>(&error) != nullptr) {  // named after its command
+    auto extra = program.remaining(true);
+    std::erase(extra, "--");
+    return extra.empty() ? text : extra_argument_message(chosen_command(program), extra.front());
+  }
+  if (kind != "ArgumentMismatch") return text;
   const std::string option = text.substr(0, text.find(':'));
   if (text.ends_with(" missing")) return "Missing value after " + option;
   return text.find("At Most 1 ") == std::string::npos ? text : option + " is given more than once";
@@ -52,8 +115,8 @@ int run_program(CLI::App& program, Layers& layers, std::vector<std::string> give
   program.set_version_flag("--version", program.get_name() + " " MOSHPIT_VERSION);
   program.require_subcommand(1);
   format_help(program);
-  program.failure_message([&layers](const CLI::App*, const CLI::Error& error) {
-    const std::string sentence = layers.with_source(in_plain_words(error));
+  program.failure_message([&layers](const CLI::App* app, const CLI::Error& error) {
+    const std::string sentence = layers.with_source(in_plain_words(*app, error));
     const bool is_complete = sentence.ends_with('.') || sentence.ends_with('?');
     return sentence + (is_complete ? "\n" : ". Run with --help for usage.\n");
   });

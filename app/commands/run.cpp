@@ -29,6 +29,8 @@ constexpr const char* old_ones_go =
     "New checkpoints go into the same folder, which keeps only the newest (--keep). To keep the "
     "old ones, pass another folder with --checkpoints.";
 
+constexpr const char* folder_to_resume = " Pass --resume the folder that --checkpoints wrote to.";
+
 // Whom a run is made for where nobody says it.
 constexpr std::uint32_t usual_company = 8;
 constexpr int most_peers = 1'000'000;  // for whom anybody may ask
@@ -100,13 +102,16 @@ void change_on_resume(RunPlan& plan, RunSettings& settings, const ParticipationO
 int resume_run(RunOptions options, const Output& output, const Interrupt& interrupt) {
   std::error_code unknown;
   if (!std::filesystem::is_directory(options.resume, unknown)) {
-    return output.fail(
-        Error(ErrorCode::io,
-              "The folder " + options.resume +
-                  " does not exist. Pass --resume the folder that --checkpoints wrote to."));
+    return output.fail(Error(
+        ErrorCode::io, "The folder " + options.resume + " does not exist." + folder_to_resume));
   }
   auto loaded = load_newest_checkpoint(options.resume);
-  if (!loaded) return output.fail(loaded.error());
+  if (!loaded) {
+    // The message goes on after the folder's name if the folder has damaged checkpoints.
+    const std::string why = loaded.error().message();
+    const bool has_none = why.ends_with(options.resume + ".");
+    return output.fail(has_none ? Error(ErrorCode::io, why + folder_to_resume) : loaded.error());
+  }
   for (const std::string& skipped : loaded->skipped) output.warn(skipped);
   auto settings = run_settings_from(loaded->checkpoint.plan.settings);
   if (!settings) return output.fail(settings.error());
@@ -240,9 +245,10 @@ RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& lear
 }
 
 void declare_run_options(CLI::App& command, RunOptions& options) {
-  CLI::Option* grid = command.add_option("--grid", options.grid,
-                                         "Fixed grid, such as 8, 3x3 or 2x2x2; 3x3 means groups of "
-                                         "3 and 2 rounds (default: adapts to the number of peers)");
+  CLI::Option* grid = command.add_option(
+      "--grid", options.grid,
+      "Fixed layout of the averaging groups: 3x3 is 2 rounds in groups of 3, for 9 peers; 8 is 1 "
+      "round in a group of 8 (default: adapts to the number of peers)");
   command
       .add_option("--expect", options.expect,
                   "Expected number of peers. It sizes the initial grid and does not delay the "
@@ -250,16 +256,18 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
       ->check(CLI::Range(1, most_peers))
       ->excludes(grid);
   command
-      .add_option("--group", options.group,
-                  "Peers per averaging group; up to twice as many if most are behind NAT")
+      .add_option(
+          "--group", options.group,
+          "Most peers that average together in one round. With more peers, the run uses several "
+          "groups and rounds. A group may be twice as large if most peers are behind NAT")
       ->capture_default_str()
       ->check(CLI::Range(2u, following_group_limit))
       ->excludes(grid);
   command
-      .add_option(
-          "--steps", options.steps,
-          "Optimizer steps per peer, rounded up to a whole period; slow and late peers make fewer. "
-          "Counts shared steps in collective mode, and periods with --period-seconds")
+      .add_option("--steps", options.steps,
+                  "Length of the run, in optimizer steps per peer, rounded up to a whole --period; "
+                  "slow and late peers make fewer. It counts shared steps in collective mode, and "
+                  "periods with --period-seconds")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000'000));
   declare_plan_options(command, options.participation.plan);
@@ -281,7 +289,7 @@ void declare_run(CLI::App& program, int& exit_code) {
   declare_run_options(*command, *options);
   command->footer(
       "Examples:\n"
-      "  moshpit run --data fashion-mnist --min-peers 2 --save model.bin\n"
+      "  moshpit run --data ./fashion-mnist --min-peers 2 --save model.bin\n"
       "  moshpit run --listen 0.0.0.0:4000 --identity peer.key   reachable from other machines");
   declare_layers(*command, options->file);
   command->callback([options, &exit_code] { exit_code = start_run(*options); });

@@ -54,8 +54,11 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
                 {"steps", plan.steps},
                 {"invite", invite},
                 {"members", list}});
-  output.say(fmt::format("{}, grid {}, {} peer{}, {} averaging steps in total\n", plan.model,
-                         grid.text(), members.size(), members.size() == 1 ? "" : "s", plan.steps));
+  const std::string length = plan.steps == 0 ? "endless"
+                                             : fmt::format("{} averaging step{} long", plan.steps,
+                                                           plan.steps == 1 ? "" : "s");
+  output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n", plan.model, grid.text(),
+                         members.size(), members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);
   output.say("\n" + how_to_join(plan, invite));
 }

@@ -157,7 +157,8 @@ Layer in_file(const CLI::App& program, const std::string& file) {
   Layer layer;
   for (const auto& [name, value] : *read) {
     if (!is_known(program, name)) {
-      throw CLI::ValidationError(file + ": unknown option '" + name + "'");
+      throw CLI::ValidationError(file + ": unknown option '" + name +
+                                 "'. 'moshpit config show' lists the valid keys.");
     }
     const std::string preferred = preferred_name(name);
     if (const auto other = read->find(preferred); other != read->end()) {

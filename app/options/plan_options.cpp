@@ -82,22 +82,23 @@ void declare_plan_options(CLI::App& command, PlanOptions& options) {
   declare_mode(command, options.mode);
   command
       .add_option("--rounds", options.rounds,
-                  "All-reduce rounds per averaging step. More rounds get closer to the global mean "
-                  "on a partly filled grid (default: one per grid dimension)")
+                  "Rounds of group averaging per averaging step. With fewer peers than the grid "
+                  "has places, the mean is approximate, and more rounds improve it (default: one "
+                  "per grid dimension)")
       ->check(CLI::Range(1u, rounds_limit));
   command.add_option("--period", options.period, "Local steps between averaging steps")
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
   command
       .add_option("--period-seconds", options.period_seconds,
-                  "Average every this many seconds instead of every --period steps, so that slow "
-                  "peers make fewer steps")
+                  "Seconds between averaging steps. It replaces --period, so slow peers make fewer "
+                  "local steps instead of delaying the others")
       ->check(number_from(0.0, 1e6));
   command
       .add_option("--overlap", options.overlap,
-                  "Local steps that may run during an averaging step; in collective mode, "
-                  "micro-batches (default in moshpit-sgd: --period, or unlimited with "
-                  "--period-seconds; in other modes: 0)")
+                  "Keep training for up to N local steps while averaging runs; 0 waits for it. In "
+                  "collective mode, N counts micro-batches (default in moshpit-sgd: --period, or "
+                  "unlimited with --period-seconds; in other modes: 0)")
       ->check(CLI::Range(0, 1'000'000));
   command
       .add_option("--slow-momentum", options.slow_momentum,

@@ -41,12 +41,14 @@ bool put(RunSettings& settings, const std::string& name, const std::string& text
 const std::vector<RunSetting>& run_settings() {
   static const std::vector<RunSetting> all{
       {"model", &RunSettings::model,
-       "Model: mlp or, with LibTorch, resnet-small, resnet18, resnet34, resnet50, albert-tiny, "
-       "albert-base or albert-large"},
+       "Model: mlp, or one of the LibTorch models, which need script/setup --torch: resnet-small, "
+       "resnet18, resnet34, resnet50, albert-tiny, albert-base or albert-large"},
       {"hidden", &RunSettings::hidden, "mlp: size of the hidden layer"},
       {"optimizer", &RunSettings::optimizer,
        "Optimizer: sgd or, with LibTorch, adam or lamb. ALBERT defaults to lamb"},
-      {"rate", &RunSettings::rate, "Peak learning rate. adam defaults to 0.001 and lamb to 0.01"},
+      {"rate", &RunSettings::rate,
+       "Peak learning rate. It rises linearly during --warmup, stays constant until half of the "
+       "run, then decays linearly to 0 (default: 0.05 for sgd, 0.001 for adam, 0.01 for lamb)"},
       {"rate-batch", &RunSettings::rate_batch,
        "Batch size that --lr is tuned for. Peers with smaller batches scale the learning rate down "
        "(default: the first peer's --batch)"},

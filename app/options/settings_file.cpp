@@ -34,11 +34,18 @@ Result<std::map<std::string, std::string>> read_settings(const std::string& file
   }
   std::map<std::string, std::string> values;
   for (const auto& [key, value] : parsed.table()) {
+    if (value.is_table()) {
+      return Error(
+          ErrorCode::bad_data,
+          fmt::format(
+              "{}: '{}' is a table. Put all options at the top level, without [section] headers.",
+              file, std::string(key.str())));
+    }
     const auto text = text_of(value);
     if (!text) {
-      return Error(ErrorCode::bad_data, fmt::format("{}: '{}' must be a string, a number or a "
-                                                    "boolean. Tables and arrays are not supported.",
-                                                    file, std::string(key.str())));
+      return Error(ErrorCode::bad_data,
+                   fmt::format("{}: '{}' must be a string, a number or a boolean.", file,
+                               std::string(key.str())));
     }
     values[std::string(key.str())] = *text;
   }

@@ -78,6 +78,10 @@ void check_words(const CLI::App& program, const std::vector<std::string>& argume
   std::string before = program.get_name();
   for (const std::string& argument : arguments) {
     if (argument.empty()) throw CLI::ValidationError("Missing value after " + before);
+    if (command->get_name() == "run" && argument.starts_with("moshpit1:")) {
+      throw CLI::ValidationError(
+          "That is an invite, but 'moshpit run' starts a new run. Use 'moshpit join INVITE'.");
+    }
     before = argument;
     const bool is_option = argument.starts_with("-");
     if (argument.size() > 2 && argument.starts_with("--")) check_option(*command, argument);

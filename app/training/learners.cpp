@@ -76,6 +76,25 @@ std::optional<Error> problem_with_place(const RunSettings& settings, const std::
           " is not a folder of images. Pass one with --data, or use --model albert-tiny for text.");
 }
 
+std::optional<Error> problem_with_hyperparameters(const RunSettings& settings) {
+  const auto wrong = [](const char* option, const char* rule, auto value) {
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("{} must be {}, but is {}.", option, rule, value));
+  };
+  // NaN fails each of these comparisons.
+  const bool good_rate = settings.rate > 0 && std::isfinite(settings.rate);
+  const bool good_momentum = settings.momentum >= 0 && settings.momentum < 1;
+  const bool good_decay = settings.weight_decay >= 0 && std::isfinite(settings.weight_decay);
+  const bool good_warmup = settings.warm_up >= 0;
+  const bool good_hidden = settings.hidden > 0 && settings.hidden <= 4096;
+  if (!good_rate) return wrong("--lr", "above 0 and finite", settings.rate);
+  if (!good_momentum) return wrong("--momentum", "at least 0 and below 1", settings.momentum);
+  if (!good_decay) return wrong("--weight-decay", "at least 0 and finite", settings.weight_decay);
+  if (!good_warmup) return wrong("--warmup", "at least 0", settings.warm_up);
+  if (!good_hidden) return wrong("--hidden", "from 1 to 4096", settings.hidden);
+  return std::nullopt;
+}
+
 Result<Dataset> load_data(const std::string& folder) {
   if (folder.empty()) return draw_digits();
   return read_dataset(folder);
@@ -127,16 +146,7 @@ Result<std::unique_ptr<Learner>> make_learner(const RunSettings& settings, const
                  fmt::format("Unknown model '{}'. Choose mlp or one of {}.", settings.model,
                              fmt::join(torch_models, ", ")));
   }
-  const bool sound = settings.rate > 0 && std::isfinite(settings.rate) && settings.momentum >= 0 &&
-                     settings.momentum < 1 && settings.weight_decay >= 0 &&
-                     std::isfinite(settings.weight_decay) && settings.warm_up >= 0 &&
-                     settings.hidden > 0 && settings.hidden <= 4096;
-  if (!sound) {
-    return Error(
-        ErrorCode::invalid_argument,
-        "A hyperparameter is out of range: --lr must be above 0, --momentum at least 0 and below "
-        "1, --weight-decay and --warmup at least 0, and --hidden from 1 to 4096.");
-  }
+  if (auto problem = problem_with_hyperparameters(settings)) return *std::move(problem);
   if (settings.augment != "yes" && settings.augment != "no") {
     return Error(ErrorCode::invalid_argument, "--augment must be yes or no.");
   }

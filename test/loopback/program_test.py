@@ -203,6 +203,11 @@ class WrongInput(ProgramTest):
 
     def test_wrong_words(self):
         self.refused(run("runn"), "Unknown command 'runn'")
+        self.refused(run("run", "moshpit1:abc"), "That is an invite", "moshpit join")
+        self.refused(run("run", "--steps", "1e3"), "--steps needs a whole number from 1 to", "1e3")
+        self.refused(run("run", "--lr", "fast"), "--lr needs a number, but got 'fast'")
+        self.refused(run("run", "--grid", "3", "--group", "3"), "--grid or --group, not both")
+        self.refused(run("id", "bad.key"), "Did you mean --identity bad.key?")
         self.refused(run("run", "--outbound-only"), "must accept incoming connections")
         self.refused(run("demo", "--data", ""), "--data")
         self.refused(run("run", "--batch"), "Missing value after --batch")

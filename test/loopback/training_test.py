@@ -403,7 +403,7 @@ class Checkpoints(ProgramTest):
 
     def test_no_checkpoint(self):
         with tempfile.TemporaryDirectory() as folder:
-            self.refused(run("run", "--resume", folder), folder)
+            self.refused(run("run", "--resume", folder), folder, "--checkpoints wrote to")
 
 
 class Settings(ProgramTest):
@@ -449,7 +449,8 @@ class Settings(ProgramTest):
 
     def test_wrong_files(self):
         for text, word in (("colour = 2\n", "colour"), ("rate = [1]\n", "rate"),
-                           ("rate = \n", "line 1"), ('mode = "fast"\n', "mode")):
+                           ("rate = \n", "line 1"), ('mode = "fast"\n', "mode"),
+                           ("size = 2\n", "config show"), ("[run]\nlr = 1\n", "top level")):
             self.refused(run("run", self.file(text)), word)
         self.refused(run("run", "nowhere.toml"), "nowhere.toml does not exist")
 
@@ -473,7 +474,7 @@ class Settings(ProgramTest):
                      "outer-lr is 0.3 and not 0.5. ")
 
     def test_wrong_settings(self):
-        self.refused(run("run", "--rate", "-1"), "--lr must be above 0")
+        self.refused(run("run", "--rate", "-1"), "--lr must be above 0", "but is -1.")
         self.refused(run("run", "--optimizer", "sgdd"), "sgd")
         self.refused(run("run", "--mode", "collective", "--target-batch", "0"), "target-batch")
 
