@@ -96,9 +96,11 @@ class TrainingRun {
 
   void pass(Duration time) { company_.world.run_until(company_.world.now() + time); }
 
+  const std::vector<StepReport>& steps_of(std::size_t peer) const { return loops_[peer]->steps(); }
+
   // The next steps that a peer ends.
   std::vector<StepReport> next_steps(std::size_t count, std::size_t peer = 0) {
-    const std::vector<StepReport>& steps = loops_[peer]->steps();
+    const std::vector<StepReport>& steps = steps_of(peer);
     const std::size_t before = steps.size();
     const auto are_made = [&] { return steps.size() >= before + count; };
     EXPECT_TRUE(company_.world.run_until(are_made, company_.world.now() + 24h));
@@ -222,11 +224,16 @@ TEST(OneGroup, ItStartsAsSoonAsEverybodyIsThere) {
   TrainingRun run(endless_plan("2x2", 16), {1ms, 100});
   run.grow_to(3);
   run.start_all();
-  Duration shortest = Duration::max();
-  for (const StepReport& step : run.next_steps(20)) {
-    shortest = std::min(shortest, step.rounds.front().matching);
+  run.next_steps(21);
+  Duration quickest = Duration::max();
+  for (std::size_t step = 0; step < 20; ++step) {
+    Duration longest{0};  // the leader's wait, or more
+    for (std::size_t peer = 0; peer < 3; ++peer) {
+      longest = std::max(longest, run.steps_of(peer).at(step).rounds.front().matching);
+    }
+    quickest = std::min(quickest, longest);
   }
-  EXPECT_LT(shortest, 30ms);
+  EXPECT_LT(quickest, 30ms);
 }
 
 }  // namespace
