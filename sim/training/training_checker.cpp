@@ -1,6 +1,7 @@
 #include "sim/training/training_checker.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <fmt/format.h>
 
@@ -15,10 +16,10 @@ constexpr Duration reunion_takes = 15s;
 // No absence begins earlier.
 constexpr Duration first_absence = 4s;
 
-// A step moves a learnt parameter by about 0.1. In one group all peers hold the same bytes; on a
-// grid with holes they differ by some steps' noise.
+// In one group all peers hold the same bytes. On a grid with holes a peer may meet only one other,
+// and keeps much of its own period, which moves a learnt parameter by up to 0.8.
 constexpr double rounding_error = 1e-5;
-constexpr double mixing_error = 0.5;
+constexpr double mixing_error = 1;
 
 double largest_difference(const ProbeModel::Parameters& one, const ProbeModel::Parameters& other) {
   double largest = 0;
@@ -117,16 +118,25 @@ void TrainingChecker::check_meetings() {
 }
 
 void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
-  const auto first = step.find(0);
-  if (first == step.end() || !first->second.shared) return;
+  const auto met_twice = [&](std::size_t peer) {
+    return std::ranges::all_of(std::array{number - 1, number}, [&](std::uint64_t one) {
+      const auto visit = steps_[one].find(peer);
+      return visit != steps_[one].end() && visit->second.largest_group > 1 && visit->second.shared;
+    });
+  };
+  if (!met_twice(0)) return;
   ++steps_compared_;
-  const double granted = first->second.has_one_dimension ? rounding_error : mixing_error;
+  const Visit& first = step.at(0);
+  const double granted = first.has_one_dimension ? rounding_error : mixing_error;
   for (const auto& [peer, visit] : step) {
-    if (!visit.shared || plan_.has(Fault::broken, peer)) continue;
-    const double difference = largest_difference(*visit.shared, *first->second.shared);
-    if (difference <= granted) continue;
-    findings_.add("T3", fmt::format("peers 0 and {} differ by {:.3g} after step {}", peer,
-                                    difference, number));
+    if (!met_twice(peer) || plan_.has(Fault::broken, peer)) continue;
+    const double difference = largest_difference(*visit.shared, *first.shared);
+    const double batches =
+        std::abs(ProbeModel::counted(*visit.shared) - ProbeModel::counted(*first.shared));
+    if (difference <= granted && batches <= 1.5 * batches_of_a_step()) continue;
+    findings_.add(
+        "T3", fmt::format("peers 0 and {} differ by {:.3g} and {:.0f} batches after step {}", peer,
+                          difference, batches, number));
   }
 }
 

@@ -27,7 +27,8 @@ bool all_were_averaged(const RoundReport& report) {
 }
 
 TrainingWarning outlier_warning(const std::string& peer, const Excess& excess) {
-  constexpr std::array subjects{"update", "latest optimizer step", "optimizer state or buffers"};
+  constexpr std::array subjects{"update", "parameters or their latest step",
+                                "optimizer state or buffers"};
   return {"outlier " + peer,
           fmt::format("{} was left out of an averaging step, because the norm of its {} was {:.3g} "
                       "times the usual one. It continues from the last good state. Check its "
@@ -69,6 +70,9 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
     own.gauges[gauge].usual = usual_after(members_, verdict_, self_, gauge, rules_.outlier_factor);
   }
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    if (!verdict_.members[i].outlier) own.history = std::max(own.history, members_[i].history + 1);
+  }
   review_.is_outlier = review_.is_outlier || verdict.outlier;
   review_.is_behind = !verdict.gives_state;
   if (rules_.what == Averaged::change) compare_replicas(group);
@@ -79,7 +83,10 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
 void Admission::compare_replicas(const Group* group) {
   Provenance& own = review_.provenance;
   if (verdict_.members[self_].is_in_line) own.work = verdict_.best_work;
-  const bool all_agree = std::ranges::all_of(verdict_.members, &MemberVerdict::is_in_line);
+  // A member without a note would not come to a round for the state.
+  const bool all_take_part = group == nullptr || std::ranges::none_of(group->notes, &Bytes::empty);
+  const bool all_agree =
+      !all_take_part || std::ranges::all_of(verdict_.members, &MemberVerdict::is_in_line);
   own.saw_apart = !all_agree || std::ranges::any_of(members_, &Provenance::saw_apart);
   group_for_state_.reset();
   for (std::size_t i = 0; i < members_.size(); ++i) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "base/norms.hpp"
 
@@ -20,16 +21,21 @@ constexpr double greatest_setback = 0.5;
 // The norms of a member that is at most so many steps behind are still a good measure.
 constexpr double recent_steps = 8;
 
+// A member that has seen fewer rounds, such as one that has just joined and still warms up, does
+// not know what is usual. It cannot overrule one that does.
+constexpr std::uint64_t enough_history = 8;
+
 // The usual norm forgets slowly, so that a peer with new data is no outlier in a run that has
 // converged.
 constexpr double usual_decay = 0.99;
 
-// Of those above 0. With an even number, the larger or the smaller of the middle two.
-Magnitude median_of(std::vector<Magnitude> all, bool larger) {
+// Of those above 0. With an even number it is the larger of the middle two, so that of two members
+// the one with the smaller norms does not set the measure.
+Magnitude median_of(std::vector<Magnitude> all) {
   std::erase_if(all, [](const Magnitude& one) { return one.norm <= 0; });
   if (all.empty()) return {};
-  std::ranges::stable_sort(all, {}, &Magnitude::norm);
-  return all[(all.size() - (larger ? 0 : 1)) / 2];
+  std::ranges::sort(all, {}, [](const Magnitude& one) { return std::pair(one.norm, one.scale); });
+  return all[all.size() / 2];
 }
 
 // The members that have just done as much are the best measure. Older norms and those of much
@@ -43,7 +49,9 @@ std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t
   for (std::size_t i = 0; i < members.size(); ++i) {
     if (i == suspect || !members[i].has_state) continue;
     const Gauge& other = members[i].gauges[gauge];
-    const double usual = allowed_by(other.usual, own.now.scale);
+    const bool defers =
+        members[i].history < enough_history && members[suspect].history >= enough_history;
+    const double usual = allowed_by(defers ? own.usual : other.usual, own.now.scale);
     const double allowed = std::max(usual, allowed_by(other.now, own.now.scale));
     const bool is_current =
         other.now.norm > 0 &&
@@ -51,11 +59,13 @@ std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t
     (is_current ? current : older).push_back({allowed});
     if (is_current && gauge == update_gauge) older.push_back({usual});
   }
-  const double of_group = median_of(current, true).norm;
-  double of_run = median_of(older, true).norm;
-  if (of_run == 0 && gauge == update_gauge) of_run = allowed_by(own.usual, own.now.scale);
-  // Second moments grow with the square of the gradients.
-  const double limit = gauge == estimates_gauge ? factor * factor : factor;
+  const double of_group = median_of(current).norm;
+  double of_run = median_of(older).norm;
+  if (of_run == 0 && gauge != movement_gauge) of_run = allowed_by(own.usual, own.now.scale);
+  // Second moments grow with the square of the gradients, and parameters grow throughout a run.
+  const bool is_of_a_step =
+      gauge == update_gauge || (gauge == movement_gauge && members[suspect].sketch);
+  const double limit = is_of_a_step ? factor : factor * factor;
   const double norm = own.now.norm;
   if (of_group > 0 && norm > limit * of_group) return Excess{gauge, norm / of_group};
   if (of_run > 0 && norm > limit * limit * of_run) return Excess{gauge, norm / of_run};
@@ -153,8 +163,8 @@ Magnitude usual_after(std::span<const Provenance> members, const GroupVerdict& v
     now.push_back(members[i].gauges[gauge].now);
     before.push_back(members[i].gauges[gauge].usual);
   }
-  const Magnitude typical = median_of(now, false);
-  Magnitude usual = median_of(before, true);
+  const Magnitude typical = median_of(now);
+  Magnitude usual = median_of(before);
   if (usual.norm == 0) usual = members[self].gauges[gauge].usual;
   if (typical.norm > 0) {
     usual.norm *= usual_decay;

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,7 +31,7 @@ struct Gauge {
 
 // The indices of Provenance::gauges.
 inline constexpr std::size_t update_gauge = 0;     // the local work or the gradient
-inline constexpr std::size_t movement_gauge = 1;   // what recent steps did to a replica
+inline constexpr std::size_t movement_gauge = 1;   // a replica's recent steps, or all parameters
 inline constexpr std::size_t estimates_gauge = 2;  // buffers and optimizer state
 
 inline constexpr std::size_t optimizer_settings_limit = 200;
@@ -42,6 +43,7 @@ struct Provenance {
   // Of the parameters, in the modes in which all peers hold the same ones.
   std::optional<Sketch> sketch;
   std::array<Gauge, 3> gauges{};
+  std::uint64_t history = 0;       // the rounds from which the usual norms are known
   std::string optimizer_settings;  // of the latest optimizer step that all peers made
 
   // These change from round to round within a step.

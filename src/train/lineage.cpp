@@ -62,6 +62,7 @@ void Lineage::settle(const Review& review, double samples) {
   for (std::size_t gauge = 0; gauge < reviewed.gauges.size(); ++gauge) {
     provenance_.gauges[gauge].usual = reviewed.gauges[gauge].usual;
   }
+  provenance_.history = reviewed.history;
   is_state_needed_ = review.needs_state;
   if (!reviewed.has_state) return;
   standing_ = review.is_behind && !review.is_ahead ? Standing::behind : Standing::level;

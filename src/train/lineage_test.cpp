@@ -61,6 +61,18 @@ TEST(Lineage, ReplicasThatAgreeSendNoStateBesideTheirChanges) {
   }
 }
 
+TEST(Lineage, AMemberWithoutANoteCausesNoRoundForTheState) {
+  CountingPeer peer(TrainingMode::outer);
+  const StepRequest request = peer.work_and_begin();
+  Admission admission(request, 20);
+  Group group;
+  group.members.resize(2);
+  group.notes = {admission.note(), {}};
+  WeightedVector vector(request.values, request.weight);
+  admission.group_formed(&group, Grid::create(2, 1).value(), vector);
+  EXPECT_FALSE(admission.review().needs_state);
+}
+
 TEST(Lineage, WhoIsLateForStalerPeersKeepsItsState) {
   CountingPeer runner(TrainingMode::moshpit_sgd);
   CountingPeer sleeper(TrainingMode::moshpit_sgd);
@@ -111,13 +123,15 @@ TEST(Lineage, DifferentOptimizerSettingsAreReportedWithBothValues) {
 TEST(Lineage, WhoMissedTheClosingHasNoFinalState) {
   for (const auto mode : all_modes) {
     RunPlan plan = CountingPeer::plan(mode);
-    plan.steps = 3;
-    for (const std::uint64_t newest : {3, 5}) {
+    plan.steps = 10;
+    // The steps that it made, and the newest one of the others, who are gone.
+    for (const auto& [made, newest] : {std::pair(9, 10U), std::pair(9, 12U), std::pair(2, 10U)}) {
       CountingPeer peer(plan);
+      step_alone(peer, made);
       while (auto request = peer.training.begin_closing({newest})) {
         peer.training.settle(alone(*request));
       }
-      EXPECT_EQ(peer.training.has_final_state(), newest == plan.steps);
+      EXPECT_EQ(peer.training.has_final_state(), made == 9 && newest == plan.steps);
     }
   }
 }

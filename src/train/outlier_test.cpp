@@ -105,6 +105,31 @@ TEST(Outlier, WarmUpUnequalDataAndUnequalSpeedsAreHealthy) {
   }
 }
 
+TEST(Outlier, ABadUpdateThatWasTakenAloneReachesNobody) {
+  CountingPeer healthy(TrainingMode::moshpit_sgd);
+  CountingPeer struck(TrainingMode::moshpit_sgd);
+  step_all({&healthy}, 1);
+  struck.gradient = 1e30F;
+  step_all({&struck}, 1);
+  struck.gradient = 0;
+  step_all({&healthy, &struck}, 1);
+  EXPECT_EQ(healthy.count(), 8);
+  EXPECT_EQ(struck.count(), 8);
+}
+
+TEST(Outlier, AJoinerWithTinyUpdatesDoesNotOverruleTheRun) {
+  for (const auto mode : {TrainingMode::moshpit_sgd, TrainingMode::outer}) {
+    CountingPeer founder(mode);
+    CountingPeer joiner(mode);
+    step_all({&founder}, 20);
+    joiner.training.take_up({20, founder.training.state(), founder.training.work()});
+    joiner.learning_rate = 1e-4F;
+    step_all({&joiner}, 1);
+    step_all({&founder, &joiner}, 600);
+    EXPECT_EQ(founder.training.dropped(), 0U);
+  }
+}
+
 TEST(Outlier, AFactorOfZeroTurnsTheCheckOff) {
   CountingPeer one(TrainingMode::moshpit_sgd);
   CountingPeer other(TrainingMode::moshpit_sgd);

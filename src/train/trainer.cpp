@@ -132,6 +132,8 @@ void Trainer::Work::take_up(Duration patience, std::optional<std::uint64_t> own_
     if (at_first) offer_own(0, own);
     return;
   }
+  // The others may have paused since before this peer's checkpoint.
+  if (own_step && downloaded->work < training_.work()) return offer_own(*own_step, own);
   adopt(*std::move(downloaded));
 }
 

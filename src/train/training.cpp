@@ -123,10 +123,12 @@ bool Training::can_join_the_closing(const Run& run) const {
 // of the run.
 std::optional<StepRequest> Training::begin_closing(Run run) {
   if (steps_begun_ >= plan_.steps + closing_steps) return std::nullopt;
-  // Whoever begins the closing has missed none of it. The others have to meet somebody.
+  // A peer that begins the closing and lacks no work has the run's model, even if nobody else
+  // comes. The others have to meet somebody.
   if (!is_closing(std::max(steps_begun_, run.newest_step))) {
-    const bool gave_all_work = steps_begun_ >= plan_.steps || !has_replicas();
-    has_final_state_ = gave_all_work && standing() != Standing::newcomer;
+    const std::uint64_t last_work = has_replicas() ? plan_.steps : plan_.steps - 1;
+    has_final_state_ =
+        steps_begun_ >= last_work && steps_lacking_ == 0 && standing() != Standing::newcomer;
   }
   run.newest_step = std::max(run.newest_step, has_replicas() ? plan_.steps : plan_.steps + 1);
   StepRequest request = begin(run);
@@ -180,6 +182,7 @@ std::optional<Provenance> Training::measure(const StepUnderWay& step) {
                          (!has_replicas() || lineage_.note_movement(shared_parameters())) &&
                          std::visit([](auto& mode) { return mode.keeps_finite_state(); }, mode_);
   if (!is_finite) return std::nullopt;
+  if (!has_replicas()) lineage_.note_parameters({norm_of(model_.parameters), of_update.scale});
   return lineage_.provenance(of_update, of_estimates);
 }
 
@@ -284,6 +287,7 @@ void Training::load_state(std::span<const float> state, std::uint64_t step, Stan
   all_agreed_ = false;
   has_final_state_ = is_closing(step) && standing != Standing::newcomer;
   steps_begun_ = std::max(steps_begun_, step);
+  steps_lacking_ = steps_begun_ - step;
 }
 
 }  // namespace moshpit

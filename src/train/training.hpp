@@ -139,6 +139,8 @@ class Training {
   std::optional<Values> settled_;
   bool all_agreed_ = false;  // the latest step found nothing to average, and nothing changed since
   bool has_final_state_ = false;
+  // Steps that others made without this peer, less those that it has made alone since.
+  std::uint64_t steps_lacking_ = 0;
   std::uint64_t steps_begun_;
   Time began_;  // the latest step
   std::uint64_t local_steps_ = 0;

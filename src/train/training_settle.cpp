@@ -16,7 +16,8 @@ void Training::settle(StepOutcome outcome) {
   const StepUnderWay step = *under_way_;
   under_way_.reset();
   std::visit([](auto& mode) { mode.end_step(); }, mode_);
-  steps_begun_ = outcome.report.step;
+  const std::uint64_t before = std::exchange(steps_begun_, outcome.report.step);
+  const bool was_newcomer = standing() == Standing::newcomer;
   const Review& review = *outcome.review;
   for (const TrainingWarning& warning : review.warnings) warnings_.add(warning);
   if (review.is_ahead) std::ranges::fill(outcome.chunks, ChunkOutcome::kept);
@@ -27,8 +28,17 @@ void Training::settle(StepOutcome outcome) {
          "This peer does not have the run's model, so its work is dropped. It needs a "
          "peer that has the model. If all of them are gone, resume from a checkpoint."});
   }
-  if (step.what == Averaged::change) return;
+  if (was_newcomer && plan_.attachments > 0) {
+    warnings_.add({"attachments",
+                   "This peer could not download the run's model and got it by averaging, so it "
+                   "keeps its own "
+                   "integer buffers and constants. If those are random, restart this peer."});
+  }
   const bool is_common = replaced_everything(outcome) && is_shared(outcome);
+  steps_lacking_ += steps_begun_ - before - 1;
+  if (is_common && standing() == Standing::level) steps_lacking_ = 0;
+  if (steps_lacking_ > 0) --steps_lacking_;
+  if (step.what == Averaged::change) return;
   has_final_state_ = has_final_state_ || (is_common && is_closing(steps_begun_));
   const bool is_own = step.is_lone(outcome.report) && !review.is_outlier;
   if (!all_agreed_ && (replaced_everything(outcome) || is_own))

@@ -40,6 +40,7 @@ Bytes encode(const Provenance& provenance) {
     }
   }
   message.set_optimizer_settings(provenance.optimizer_settings.substr(0, optimizer_settings_limit));
+  message.set_history(provenance.history);
   message.set_weight(provenance.weight);
   message.set_is_mean(provenance.is_mean);
   message.set_brings_state(provenance.brings_state);
@@ -67,6 +68,7 @@ std::optional<Provenance> decode_provenance(ByteView bytes) {
   provenance.optimizer_settings = message.optimizer_settings();
   std::ranges::replace_if(
       provenance.optimizer_settings, [](char c) { return c < ' ' || c > '~'; }, '?');
+  provenance.history = message.history();
   provenance.weight = message.weight();
   provenance.is_mean = message.is_mean();
   provenance.brings_state = message.brings_state();
