@@ -182,7 +182,9 @@ std::optional<Provenance> Training::measure(const StepUnderWay& step) {
                          (!has_replicas() || lineage_.note_movement(shared_parameters())) &&
                          std::visit([](auto& mode) { return mode.keeps_finite_state(); }, mode_);
   if (!is_finite) return std::nullopt;
-  if (!has_replicas()) lineage_.note_parameters({norm_of(model_.parameters), of_update.scale});
+  if (const auto* const local = std::get_if<MoshpitSgd>(&mode_)) {
+    lineage_.note_parameters({norm_of(local->latest_mean()), of_update.scale});
+  }
   return lineage_.provenance(of_update, of_estimates);
 }
 
