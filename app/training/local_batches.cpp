@@ -18,6 +18,20 @@ std::uint32_t size_of_batch(const RunPlan& plan, const TrainingOptions& options)
   return in_parts ? std::min(options.batch, options.micro_batch) : options.batch;
 }
 
+// In averaging steps, as a part of the run. Trainer::passed() counts otherwise, and a checkpoint
+// must continue on the learning-rate curve with which it was written.
+double place_in_schedule(const Peer& peer, const Trainer& trainer) {
+  const RunPlan& plan = peer.plan();
+  if (plan.steps == 0) return 0;
+  const bool together = plan.mode == TrainingMode::collective;
+  auto steps = static_cast<double>(together ? trainer.steps_begun() : peer.newest_step());
+  if (plan.mode == TrainingMode::moshpit_sgd && plan.period_time == Duration{0}) {
+    const auto since = static_cast<double>(trainer.local_steps() - trainer.local_steps_given());
+    steps += std::min(1.0, since / plan.period);
+  }
+  return std::min(1.0, steps / static_cast<double>(plan.steps));
+}
+
 }  // namespace
 
 LocalBatches::LocalBatches(const Peer& peer, const Assignment& assignment,
@@ -85,7 +99,7 @@ double LocalBatches::rate() const {
   const bool together = peer_.plan().mode == TrainingMode::collective;
   const double peak = together ? settings_.rate : rate_for(settings_, size_);
   const Schedule schedule{.peak = peak, .hold = 0.5, .total = 1, .decay = Decay::linear};
-  return warm * learning_rate(schedule, trainer_.passed());
+  return warm * learning_rate(schedule, place_in_schedule(peer_, trainer_));
 }
 
 // The run's, in optimizer steps: whoever comes late is no less warm than the others.
