@@ -37,7 +37,7 @@ TEST(AdviceText, TellsOfTriesOnlyWherePeersFail) {
   AdvicePlan failing = plan;
   failing.failure_rate = .01;
   EXPECT_EQ(reasons({advised("8x8", 1, 10, 2)}).find("All-reduce:"), std::string::npos);
-  EXPECT_NE(reasons({advised("8x8", 1, 10, 2)}, failing).find("= 1.9 attempts"), std::string::npos);
+  EXPECT_NE(reasons({advised("8x8", 1, 10, 2)}, failing).find(" 1.9 attempts"), std::string::npos);
 }
 
 TEST(AdviceText, FitsATerminal) {

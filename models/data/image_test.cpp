@@ -276,7 +276,7 @@ TEST_F(ImageFolder, WhoGetsNoneOfFewPicturesKeepsAll) {
 TEST_F(ImageFolder, IsToldFromOtherFormats) {
   EXPECT_EQ(read_dataset(folder_, {1, 1, 1}).value().train.images, (Bytes{10, 20, 30}));
   fs::remove_all(folder_ / "train");
-  for (const char* format : {"IDX", "CIFAR-10", "pictures"}) {
+  for (const char* format : {"IDX", "CIFAR-10", "images"}) {
     EXPECT_NE(read_dataset(folder_).error().message().find(format), std::string::npos) << format;
   }
   write_bytes("data_batch_1.bin", std::string(3073, '\1'));

@@ -135,7 +135,7 @@ class Simulate(ProgramTest):
 
     def test_what_a_judge_finds_is_told_and_is_the_exit_code(self):
         with tempfile.NamedTemporaryFile("w", suffix=".toml") as file:
-            file.write('peers = 2\ngrid = "3x3"\ngrouped = 1\n')  # two of nine places
+            file.write('peers = 4\ngrid = "3x3x3"\ngrouped = 1\n')  # 4 of 27 places
             file.flush()
             words = ("simulate", "swarm", "--scenario", file.name, "--seeds", "2")
             result = run(*words)
