@@ -1,4 +1,4 @@
-// What the ways to train need of a run's plan, and what each step of theirs averages.
+// What the ways to train need of a run's plan.
 #include <algorithm>
 #include <cstdint>
 
@@ -6,13 +6,6 @@
 #include "moshpit/trained_model.hpp"
 
 namespace moshpit {
-
-Averaged averaged_at(const RunPlan& plan, std::uint64_t step) {
-  const bool closing = plan.steps > 0 && step >= plan.steps;
-  if (plan.mode == TrainingMode::moshpit_sgd) return Averaged::state;
-  if (closing) return step == plan.steps ? Averaged::change : Averaged::state;
-  return step % plan.state_every == 0 ? Averaged::state : Averaged::change;
-}
 
 RunPlan plan_for(const TrainedModel& model, TrainingMode mode) {
   RunPlan plan;
