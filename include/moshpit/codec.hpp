@@ -20,9 +20,13 @@ enum class Codec : std::uint8_t {
   // 1 byte, and 4 for each block of 512 values: 1/253 of the largest |x| of the block. A block of
   // values that are all below 2^-119 may become zeros.
   int8 = 3,
+  // 34 bytes for each block of 64 values, or 4.25 bits a value: 1/13.9 of the largest |x| of the
+  // block. A block of values that are all below 2^-123 may become zeros. It suits gradients and
+  // parameter changes, and is too coarse for the parameters themselves.
+  int4 = 4,
 };
 
-// "fp32", "fp16", "bf16" or "int8", as on the command line.
+// "fp32", "fp16", "bf16", "int8" or "int4", as on the command line.
 std::string_view name_of(Codec codec);
 
 // Nothing if no codec has this name.

@@ -14,19 +14,21 @@ std::string_view name_of(Codec codec) {
       return "bf16";
     case Codec::int8:
       return "int8";
+    case Codec::int4:
+      return "int4";
   }
   MOSHPIT_ASSERT(false);
 }
 
 std::optional<Codec> codec_named(std::string_view name) {
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8}) {
+  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
     if (name_of(codec) == name) return codec;
   }
   return std::nullopt;
 }
 
 std::optional<Codec> codec_numbered(std::uint32_t number) {
-  if (number > static_cast<std::uint32_t>(Codec::int8)) return std::nullopt;
+  if (number > static_cast<std::uint32_t>(Codec::int4)) return std::nullopt;
   return static_cast<Codec>(number);
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/assert.hpp"
+#include "codec/int4.hpp"
 #include "codec/kernels.hpp"
 
 namespace moshpit {
@@ -17,6 +18,7 @@ namespace moshpit {
 // Values are copied as they lie in memory. A machine of the other byte order needs a swap here
 // first.
 static_assert(std::endian::native == std::endian::little);
+static_assert(codec_block % int4_block == 0);
 
 namespace {
 
@@ -26,16 +28,18 @@ constexpr float int8_steps = 127;
 constexpr std::uint32_t scale_bits = 0xffffff80;
 constexpr float largest_float = std::numeric_limits<float>::max();
 
-std::size_t value_size(Codec codec) {
+// Of what follows the scales of int8. The scales of int4 lie among its values.
+std::size_t values_size(Codec codec, std::size_t elements) {
   switch (codec) {
     case Codec::fp32:
-      return 4;
+      return 4 * elements;
     case Codec::fp16:
-      return 2;
     case Codec::bf16:
-      return 2;
+      return 2 * elements;
     case Codec::int8:
-      return 1;
+      return elements;
+    case Codec::int4:
+      return int4_offset(elements + int4_block - 1);
   }
   MOSHPIT_ASSERT(false);
 }
@@ -93,12 +97,11 @@ class Chunk {
 
   // From this element on.
   const std::byte* values(std::size_t first) const {
-    return values_.data() + first * value_size(codec_);
+    return values_.data() + values_size(codec_, first);
   }
   // Requires: the first element of a block, as does scale().
   WholeBlock<const std::byte> block(std::size_t first) const {
-    const std::size_t size = value_size(codec_);
-    return {values_, first * size, codec_block * size};
+    return {values_, values_size(codec_, first), values_size(codec_, codec_block)};
   }
   float scale(std::size_t first) const {
     float scale = 1;
@@ -145,7 +148,7 @@ bool is_piece(std::size_t elements, std::size_t first, std::size_t count) {
 }  // namespace
 
 std::size_t encoded_size(Codec codec, std::size_t elements) {
-  return scales_size(codec, elements) + elements * value_size(codec);
+  return scales_size(codec, elements) + values_size(codec, elements);
 }
 
 bool encode(Codec codec, std::span<const float> values, std::span<std::byte> out,
@@ -153,7 +156,6 @@ bool encode(Codec codec, std::span<const float> values, std::span<std::byte> out
   MOSHPIT_ASSERT(out.size() == encoded_size(codec, values.size()));
   MOSHPIT_ASSERT(lost.empty() || lost.size() == values.size());
   MOSHPIT_ASSERT(more.empty() || more.size() == values.size());
-  const std::size_t size = value_size(codec);
   const auto encoded = out.subspan(scales_size(codec, values.size()));
   std::array<float, codec_block> sums;
   for (std::size_t first = 0; first < values.size(); first += codec_block) {
@@ -163,7 +165,7 @@ bool encode(Codec codec, std::span<const float> values, std::span<std::byte> out
     if (codec == Codec::int8) {
       std::memcpy(&out[first / codec_block * sizeof(scale)], &scale, sizeof(scale));
     }
-    WholeBlock bytes(encoded, first * size, codec_block * size);
+    WholeBlock bytes(encoded, values_size(codec, first), values_size(codec, codec_block));
     if (lost.empty()) {
       encode_block(codec, sums.data(), scale, bytes.data(), nullptr);
     } else {
@@ -261,6 +263,9 @@ double encoding_error(Codec codec, float value, float largest) {
       return std::max(magnitude * 0x1p-8, 0x1p-134);
     case Codec::int8:
       return std::max(range / 253, std::min(range, 0x1p-119));
+    case Codec::int4:
+      // Half a step is 1/14. The rest allows for the rounding of the scale's inverse.
+      return std::max(range / 13.9, std::min(range, 0x1p-123));
   }
   MOSHPIT_ASSERT(false);
 }

@@ -1,8 +1,10 @@
 #include "codec/kernels.hpp"
 
 #include <cstdint>
+#include <limits>
 
 #include "codec/codec.hpp"
+#include "codec/int4.hpp"
 #include "codec/targets.hpp"
 
 // Highway compiles this file once for every instruction set.
@@ -163,6 +165,77 @@ struct Int8 {
   }
 };
 
+// A vector of int4 must lie within one half of a block.
+using Int4Floats = hn::CappedTag<float, int4_half>;
+
+// Of consecutive blocks, from the first-th element on.
+template <class D>
+HWY_INLINE hn::Vec<D> load_int4(D floats, const std::byte* blocks, std::size_t first) {
+  const hn::Rebind<std::int8_t, D> bytes;
+  const hn::RebindToSigned<D> integers;
+  const std::byte* const block = blocks + int4_offset(first);
+  auto pairs =
+      hn::PromoteTo(integers, load_bytes(bytes, block + int4_scale_size + first % int4_half));
+  if (first % int4_block < int4_half) pairs = hn::ShiftRight<24>(hn::ShiftLeft<28>(pairs));
+  const auto steps = hn::ConvertTo(floats, hn::ShiftRight<4>(pairs));
+  return hn::Mul(steps, hn::Set(floats, load_int4_scale(block)));
+}
+
+void encode_int4_block(const float* values, std::byte* block, float* lost) {
+  const Int4Floats floats;
+  const hn::RebindToSigned<Int4Floats> integers;
+  const hn::Rebind<std::int8_t, Int4Floats> bytes;
+  auto largest = hn::Zero(floats);
+  for (std::size_t i = 0; i < int4_block; i += hn::Lanes(floats)) {
+    largest = hn::Max(largest, hn::Abs(hn::LoadU(floats, values + i)));
+  }
+  store_int4_scale(hn::GetLane(hn::MaxOfLanes(floats, largest)), block);
+  const float scale = load_int4_scale(block);
+  const auto inverse = hn::Set(floats, scale == 0 ? 0 : 1 / scale);
+  for (std::size_t i = 0; i < int4_half; i += hn::Lanes(floats)) {
+    const auto first = hn::LoadU(floats, values + i);
+    const auto second = hn::LoadU(floats, values + int4_half + i);
+    const auto low = hn::NearestInt(hn::Mul(first, inverse));
+    const auto high = hn::NearestInt(hn::Mul(second, inverse));
+    const auto pairs = hn::Or(hn::And(low, hn::Set(integers, 15)), hn::ShiftLeft<4>(high));
+    store_bytes(bytes, hn::DemoteTo(bytes, pairs), block + int4_scale_size + i);
+    if (!lost) continue;
+    look_ahead(lost + 2 * i);
+    const auto step = hn::Set(floats, scale);
+    hn::StoreU(hn::Sub(first, hn::Mul(hn::ConvertTo(floats, low), step)), floats, lost + i);
+    hn::StoreU(hn::Sub(second, hn::Mul(hn::ConvertTo(floats, high), step)), floats,
+               lost + int4_half + i);
+  }
+}
+
+void encode_int4(const float* values, std::byte* out, float* lost) {
+  for (std::size_t i = 0; i < codec_block; i += int4_block, out += int4_block_size) {
+    encode_int4_block(values + i, out, lost ? lost + i : nullptr);
+  }
+}
+
+void decode_int4(const std::byte* encoded, float* out) {
+  const Int4Floats floats;
+  for (std::size_t i = 0; i < codec_block; i += hn::Lanes(floats)) {
+    look_ahead(out + i);
+    hn::StoreU(load_int4(floats, encoded, i), floats, out + i);
+  }
+}
+
+// A foreign value may be -8 steps, and a foreign scale anything.
+bool is_finite_int4(const std::byte* encoded) {
+  const Int4Floats floats;
+  for (std::size_t first = 0; first < codec_block; first += int4_block) {
+    const float scale = load_int4_scale(encoded + int4_offset(first));
+    if (!(scale >= 0)) return false;
+    if (scale <= std::numeric_limits<float>::max() / 8) continue;
+    for (std::size_t i = first; i < first + int4_block; i += hn::Lanes(floats)) {
+      if (!hn::AllTrue(floats, hn::IsFinite(load_int4(floats, encoded, i)))) return false;
+    }
+  }
+  return true;
+}
+
 // `store` and `load` are one format: that of int8 multiplies by a scale to load, and by its inverse
 // to store.
 template <class Format>
@@ -215,6 +288,12 @@ HWY_INLINE void add_as(Format format, const WeightedBlock& block, std::size_t fi
   d = plus_product(d, format, encoded + 3 * bytes, weight);
 }
 
+HWY_INLINE Sum plus_int4(Sum sum, const WeightedBlock& block, std::size_t first) {
+  const Doubles doubles;
+  const auto values = load_int4(hn::Rebind<float, Doubles>(), block.encoded, first);
+  return hn::Add(sum, hn::Mul(hn::Set(doubles, block.weight), hn::PromoteTo(doubles, values)));
+}
+
 // All bits are set where a value is not finite.
 template <class D>
 HWY_INLINE hn::Vec<hn::RebindToUnsigned<D>> not_finite(D, hn::Vec<D> values) {
@@ -244,6 +323,12 @@ bool mean_here(const WeightedBlock* blocks, std::size_t count, float* out) {
           break;
         case Codec::int8:
           add_as(Int8{block->scale}, *block, first, a, b, c, d);
+          break;
+        case Codec::int4:
+          a = plus_int4(a, *block, first);
+          b = plus_int4(b, *block, first + lanes);
+          c = plus_int4(c, *block, first + 2 * lanes);
+          d = plus_int4(d, *block, first + 3 * lanes);
           break;
       }
     }
@@ -294,6 +379,8 @@ void encode_here(Codec codec, const float* values, float scale, std::byte* out, 
       return encode_as(Bf16{}, Bf16{}, values, out, lost);
     case Codec::int8:
       return encode_as(Int8{scale == 0 ? 0 : 1 / scale}, Int8{scale}, values, out, lost);
+    case Codec::int4:
+      return encode_int4(values, out, lost);
   }
 }
 
@@ -307,6 +394,8 @@ void decode_here(Codec codec, const std::byte* encoded, float scale, float* out)
       return decode_as(Bf16{}, encoded, out);
     case Codec::int8:
       return decode_as(Int8{scale}, encoded, out);
+    case Codec::int4:
+      return decode_int4(encoded, out);
   }
 }
 
@@ -320,6 +409,8 @@ bool is_finite_here(Codec codec, const std::byte* encoded) {
       return is_finite_as(Bf16{}, encoded);
     case Codec::int8:
       break;
+    case Codec::int4:
+      return is_finite_int4(encoded);
   }
   return true;
 }

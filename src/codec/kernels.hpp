@@ -25,7 +25,7 @@ struct WeightedBlock {
 };
 bool mean_block(std::span<const WeightedBlock> blocks, float* out);
 
-// Without regard to a scale: any byte of int8 is finite.
+// Any byte of int8 is finite, since its scale lies elsewhere. int4 also fails for a negative scale.
 bool is_finite_block(Codec codec, const std::byte* encoded);
 
 // Copies fp32 values as they are; false if one of them is not finite.
