@@ -77,7 +77,8 @@ py::str described(const py::object& object) {
   std::string fields;
   for (const auto& [name, member] : py::dict(type.attr("__dict__"))) {
     if (!py::isinstance(member, property) || is_plan_alias(py::str(name))) continue;
-    if (std::string(py::str(name)) == "layout") continue;  // it has a line for each tensor
+    const std::string field = py::str(name);
+    if (field == "layout" || field == "chunks") continue;  // they grow with the model
     fields += (fields.empty() ? "" : ", ") + std::string(py::str(name)) + "=" +
               std::string(py::repr(object.attr(name)));
   }

@@ -96,10 +96,26 @@ std::vector<std::string> sentences(PythonPeer& peer) {
   return all;
 }
 
+std::vector<std::size_t> contributors_of(const ChunkReport& chunk) {
+  std::vector<std::size_t> indices;
+  for (std::size_t i = 0; i < chunk.contributors.size(); ++i) {
+    if (chunk.contributors[i]) indices.push_back(i);
+  }
+  return indices;
+}
+
 void add_reports(py::module_& module) {
   py::class_<LostPeer>(module, "LostPeer", "A peer that dropped out of a round, and why.")
       .def_readonly("peer", &LostPeer::peer, "The peer's id.")
       .def_readonly("sentence", &LostPeer::sentence, "A message that says what happened.")
+      .def("__repr__", &described);
+  py::class_<ChunkReport>(module, "ChunkReport", "One chunk of the vector in one round.")
+      .def_readonly("begin", &ChunkReport::begin, "The index of its first element.")
+      .def_readonly("end", &ChunkReport::end, "The index after its last element.")
+      .def_readonly("averaged", &ChunkReport::averaged, "False if it kept this peer's values.")
+      .def_property_readonly("contributors", &contributors_of,
+                             "Whose values are in the mean, as indices into RoundReport.members.")
+      .def_readonly("mean_weight", &ChunkReport::mean_weight, "The contributors' mean weight.")
       .def("__repr__", &described);
   py::class_<RoundReport>(module, "RoundReport", "The report of one all-reduce in one group.")
       .def_readonly("outcome", &RoundReport::outcome,
@@ -107,6 +123,8 @@ void add_reports(py::module_& module) {
       .def_readonly("group", &RoundReport::group,
                     "The group's position on the grid, such as \"(2,*)\".")
       .def_readonly("members", &RoundReport::members, "The ids of the group's peers.")
+      .def_readonly("chunks", &RoundReport::chunks,
+                    "A ChunkReport for each chunk of the vector; empty if this peer was alone.")
       .def_readonly("lost", &RoundReport::lost, "The peers that dropped out.")
       .def_readonly("bytes_sent", &RoundReport::bytes_sent)
       .def_readonly("bytes_received", &RoundReport::bytes_received)
@@ -137,6 +155,14 @@ the time that the slowest link needs to send the vector.)");
 }
 
 void add_standings(py::module_& module) {
+  py::class_<DownloadProgress>(module, "DownloadProgress",
+                               "How far a late peer's download of the run's state is.")
+      .def_readonly("step", &DownloadProgress::step, "The global step of the state.")
+      .def_readonly("bytes", &DownloadProgress::bytes, "The bytes that are here and verified.")
+      .def_readonly("bytes_total", &DownloadProgress::bytes_total,
+                    "The size of the state, or 0 while no peer offers one.")
+      .def_readonly("remaining", &DownloadProgress::remaining, "Seconds to go, or None.")
+      .def("__repr__", &described);
   py::class_<Snapshot>(module, "Snapshot", "The status of this peer at one moment.")
       .def_readonly("id", &Snapshot::id)
       .def_readonly("addresses", &Snapshot::addresses,
@@ -152,6 +178,7 @@ void add_standings(py::module_& module) {
                     "A message that says what this peer is waiting for.")
       .def_readonly("bytes_sent", &Snapshot::bytes_sent)
       .def_readonly("bytes_received", &Snapshot::bytes_received)
+      .def_readonly("download", &Snapshot::download, "The current or last download, or None.")
       .def("__repr__", &described);
   py::class_<MemberStatus>(module, "MemberStatus",
                            "The progress that one peer of the run has published.")
@@ -165,6 +192,8 @@ void add_standings(py::module_& module) {
                     "The global step of the state that it offers to late peers.")
       .def_readonly("state_digest", &MemberStatus::state_digest,
                     "A checksum of that state, or 0 if it offers none.")
+      .def_readonly("data_digest", &MemberStatus::data_digest,
+                    "A hash of its first batches, or 0 if it has published none.")
       .def("__repr__", &described);
 }
 
@@ -234,6 +263,9 @@ one, it joins as outbound-only, and a UserWarning says how to fix that.)")
           "run", [](const PythonPeer& peer) { return peer.run().text(); }, "The run's id.")
       .def_property_readonly(
           "plan", [](const PythonPeer& peer) { return peer.plan(); }, "A copy of the run's plan.")
+      .def_property_readonly(
+          "started_the_run", [](const PythonPeer& peer) { return peer.started_the_run(); },
+          "Whether this peer comes from start_run().")
       .def("invite", asking([](const Peer& peer) { return peer.invite().text(); }),
            "Returns a fresh invite. Anyone who has it can join: treat it as a password.")
       .def(
@@ -248,6 +280,9 @@ peer.average(values).wait().values is the mean, weighted by each peer's `weight`
 step can run at a time. Do not call this while a Trainer uses the peer.)")
       .def("publish_progress", &Peer::publish_progress, py::arg("local_steps"), py::arg("loss"),
            MayBlock(), "Publishes this peer's progress, which other peers see in members().")
+      .def("publish_data_digest", &Peer::publish_data_digest, py::arg("digest"), MayBlock(),
+           "Publishes a 64-bit hash of this peer's first batches, which shows peers that read "
+           "the same data.")
       .def("members", asking(&Peer::members),
            "Returns the peers that are training or have published progress, including this one, "
            "and have not left.")

@@ -143,9 +143,7 @@ void await_members(const Peer& peer) {
 
 // Raises the exception of a warning that the user's filters turn into one.
 void warn(const std::string& message) {
-  const py::object category = py::module_::import("moshpit").attr("TrainingWarning");
-  const std::string text = in_words_of_python(message);
-  if (PyErr_WarnEx(category.ptr(), text.c_str(), 1) != 0) throw py::error_already_set();
+  py::module_::import("moshpit.log").attr("warn")(in_words_of_python(message));
 }
 
 // A trainer with its model. Threads take turns with it.
@@ -345,6 +343,10 @@ waits for stragglers to finish their batch, and at most until the deadlines of i
       .def("within_batch", working(&Trainer::within_batch),
            "For gradient accumulation: call this between micro-batches. It averages when due and "
            "never blocks.")
+      .def("wait_for_step", working(&Trainer::wait_for_step),
+           "Waits for the averaging step in progress, if there is one, and applies it.")
+      .def("end_period", working(&Trainer::end_period),
+           "Averages now instead of at the end of the period, and waits for the result.")
       .def("finished", reading(&Trainer::finished),
            "Returns whether to end the training loop: only finish() remains, or the peer has left.")
       .def("finish", working(&Trainer::finish),

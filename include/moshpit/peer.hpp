@@ -86,6 +86,7 @@ struct MemberStatus {
   // digest, equal at members that hold the same bytes of the same step. 0: it offers none.
   std::uint64_t state_step = 0;
   std::uint64_t state_digest = 0;
+  std::uint64_t data_digest = 0;  // see Peer::publish_data_digest(); 0: it has published none
 };
 
 // How far the peers of a collective run are with the batch that they make together. In a large run
@@ -255,6 +256,9 @@ class Peer {
   // elsewhere shows. May be called after every batch: they hear of the latest within seconds, and
   // in a run of hundreds within half a minute.
   void publish_progress(std::uint64_t local_steps, double loss);
+  // Adds a hash of this peer's first batches to what it publishes. Peers with equal hashes train on
+  // the same data in the same order, and gain nothing from each other.
+  void publish_data_digest(std::uint64_t digest);
 
   // Of a collective run: the samples that this peer has worked on since it last handed any over,
   // and its speed. The others hear of it within seconds.

@@ -68,10 +68,10 @@ class Trainer {
 
   // The state of the run as this peer has it, for save_checkpoint(): a run goes on from there. Its
   // section "state" begins with the parameters and the statistics. Not in it: gradients of a
-  // collective run that no step has taken in yet; of an outer run, what local steps made of the
-  // parameters since the last one, and the memory of this peer's own optimizer; of a slow momentum
-  // what the last steps moved by. Steps in which the peers of a run that is over came to agree are
-  // not counted.
+  // collective run that no step has taken in yet; of an outer run, the memory of this peer's own
+  // optimizer; of a slow momentum what the last steps moved by. Steps in which the peers of a run
+  // that is over came to agree are not counted. It keeps the local steps since the last averaging
+  // step, so a resumed run continues within the period; wait_for_step() first makes that exact.
   Checkpoint checkpoint() const;
 
   Trainer(Trainer&&) noexcept;
@@ -93,6 +93,13 @@ class Trainer {
   // nobody. Does nothing without `overlap`, nor in collective runs: those add up gradients
   // themselves, so that each part can be a batch of its own.
   std::optional<StepReport> within_batch();
+
+  // Blocks until the averaging step in progress has ended, if there is one, and applies it.
+  std::optional<StepReport> wait_for_step();
+
+  // Averages now instead of at the end of the period, unless finished(), and waits for the result.
+  // With this a run can end after a number of local steps that is no multiple of the period.
+  std::vector<StepReport> end_period();
 
   // Whether the run is over but for its last averaging step, which is finish(), or somebody has
   // begun that one; or this peer has left it. In a run without end only the latter.

@@ -51,10 +51,18 @@ class LostPeer:
     peer: str
     sentence: str
 
+class ChunkReport:
+    begin: int
+    end: int
+    averaged: bool
+    contributors: List[int]
+    mean_weight: float
+
 class RoundReport:
     outcome: Literal["averaged", "alone", "failed"]
     group: str
     members: List[str]
+    chunks: List[ChunkReport]
     lost: List[LostPeer]
     bytes_sent: int
     bytes_received: int
@@ -74,6 +82,12 @@ class StepHandle:
     def ready(self) -> bool: ...
     def wait(self) -> StepOutcome: ...
 
+class DownloadProgress:
+    step: int
+    bytes: int
+    bytes_total: int
+    remaining: Optional[float]
+
 class Snapshot:
     id: str
     addresses: List[str]
@@ -85,6 +99,7 @@ class Snapshot:
     waiting_for: str
     bytes_sent: int
     bytes_received: int
+    download: Optional[DownloadProgress]
 
 class MemberStatus:
     id: str
@@ -95,6 +110,7 @@ class MemberStatus:
     addresses: List[str]
     state_step: int
     state_digest: int
+    data_digest: int
 
 class _Options(TypedDict, total=False):
     listen: str
@@ -106,10 +122,13 @@ class _Options(TypedDict, total=False):
     observer: bool
     comes_back: bool
 
+class PeerOptions: ...
+
 class Peer:
     id: str
     run: str
     plan: RunPlan
+    started_the_run: bool
     @staticmethod
     def start_run(plan: RunPlan, steps_begun: int = 0, **options: Unpack[_Options]) -> Peer: ...
     @staticmethod
@@ -118,6 +137,7 @@ class Peer:
     def invite(self) -> str: ...
     def average(self, values: ArrayLike, weight: float = 1.0) -> StepHandle: ...
     def publish_progress(self, local_steps: int, loss: float) -> None: ...
+    def publish_data_digest(self, digest: int) -> None: ...
     def members(self) -> List[MemberStatus]: ...
     def snapshot(self) -> Snapshot: ...
     def poll_notices(self) -> List[str]: ...
@@ -138,6 +158,8 @@ class Trainer:
     def after_batch(self, samples: float,
                     loss: Optional[float] = None) -> List[StepReport]: ...
     def within_batch(self) -> Optional[StepReport]: ...
+    def wait_for_step(self) -> Optional[StepReport]: ...
+    def end_period(self) -> List[StepReport]: ...
     def finished(self) -> bool: ...
     def finish(self) -> StepReport: ...
     def checkpoint(self) -> Checkpoint: ...

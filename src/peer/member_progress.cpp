@@ -140,6 +140,11 @@ void MemberProgress::note_state(const StateOffer& offer) {
   if (published_ && !board_) news_.set();
 }
 
+void MemberProgress::note_data(std::uint64_t digest) {
+  progress_.data_digest = digest;
+  if (published_ && !board_) news_.set();
+}
+
 Task<> MemberProgress::tell() {
   // The work that a peer of a collective run tells of belongs to the step at which it was noted.
   if (!board_) progress_.step = std::max(progress_.step, averager_.steps_begun());
@@ -237,6 +242,7 @@ Task<std::vector<MemberStatus>> MemberProgress::members() {
     MemberStatus status{standing.member.id, progress.step,       progress.local_steps,
                         progress.loss,      progress.place,      {},
                         progress.lost,      progress.state_step, progress.state_digest};
+    status.data_digest = progress.data_digest;
     for (const Address& address : standing.member.addresses) {
       status.addresses.push_back(address.text());
     }

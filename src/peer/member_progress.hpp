@@ -29,6 +29,8 @@ class MemberProgress {
   void publish(std::uint64_t local_steps, double loss);
   // The newest state that this peer offers.
   void note_state(const StateOffer& offer);
+  // A hash of this peer's first batches.
+  void note_data(std::uint64_t digest);
   // What a peer of a collective run has done since it last handed over work, and what all have.
   void note_work(double samples, double samples_per_second);
   RunProgress of_the_batch();

@@ -58,6 +58,7 @@ class Participant {
 
   // How far the members are: as the functions of MemberProgress.
   void publish(std::uint64_t local_steps, double loss) { progress_->publish(local_steps, loss); }
+  void note_data(std::uint64_t digest) { progress_->note_data(digest); }
   void note_work(double samples, double samples_per_second) {
     progress_->note_work(samples, samples_per_second);
   }

@@ -201,6 +201,10 @@ void Peer::publish_progress(std::uint64_t local_steps, double loss) {
   door_->tell([=](Participant& participant) { participant.publish(local_steps, loss); });
 }
 
+void Peer::publish_data_digest(std::uint64_t digest) {
+  door_->tell([=](Participant& participant) { participant.note_data(digest); });
+}
+
 void Peer::note_work(double samples, double samples_per_second) {
   door_->tell(
       [=](Participant& participant) { participant.note_work(samples, samples_per_second); });

@@ -1,7 +1,6 @@
 #include "moshpit/trainer.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <fmt/format.h>
 #include <utility>
@@ -13,6 +12,7 @@
 #include "peer/progress_board.hpp"
 #include "train/absence.hpp"
 #include "train/attachments.hpp"
+#include "train/checkpoint_notes.hpp"
 #include "train/model_check.hpp"
 #include "train/step_effect.hpp"
 #include "train/training.hpp"
@@ -40,16 +40,8 @@ constexpr Duration short_absence = std::chrono::milliseconds(100);
 // mark.
 constexpr std::uint64_t losses_smoothed = 20;
 
+// Checkpoints of release 0.1.0 lack it: all peers that go on from one count from 0.
 constexpr const char* work_note = "work";
-
-// 0 in checkpoints of release 0.1.0: all peers that go on from one count from there.
-double work_in(const Checkpoint& checkpoint) {
-  double work = 0;
-  for (const auto& [name, text] : checkpoint.notes) {
-    if (name == work_note) std::from_chars(text.data(), text.data() + text.size(), work);
-  }
-  return work > 0 && std::isfinite(work) ? work : 0;
-}
 
 }  // namespace
 
@@ -75,6 +67,8 @@ class Trainer::Work {
   Checkpoint checkpoint();
   std::vector<StepReport> after_batch(double samples, std::optional<double> loss);
   std::optional<StepReport> within_batch();
+  std::optional<StepReport> wait_for_step();
+  std::vector<StepReport> end_period();
   Result<StepReport> finish();
   bool finished() const { return peer_.has_left() || training_.is_over(run()); }
   double passed();
@@ -186,8 +180,10 @@ void Trainer::Work::resume(const Checkpoint& checkpoint, const std::vector<float
   if (attachments_.size() > 0) {
     attachments_.load_from_end_of(checkpoint.find(attachments_section)->values);
   }
-  training_.load_state(state, checkpoint.step, Training::Standing::level, work_in(checkpoint));
+  training_.load_state(state, checkpoint.step, Training::Standing::level,
+                       noted_amount(checkpoint, work_note));
   if (peer_.newest_step() > checkpoint.step) return take_up(patience, checkpoint.step);
+  training_.continue_period(partial_period_in(checkpoint));
   offer_own(checkpoint.step, state);
 }
 
@@ -206,6 +202,7 @@ Checkpoint Trainer::Work::checkpoint() {
   if (const auto attached = attachments_.read(); !attached.empty()) {
     checkpoint.sections.push_back({attachments_section, {attached.begin(), attached.end()}});
   }
+  add_partial_period(checkpoint, training_.partial_period());
   return checkpoint;
 }
 
@@ -270,9 +267,23 @@ void Trainer::Work::tell_work() {
 
 std::optional<StepReport> Trainer::Work::settle_where_it_must() {
   if (!under_way_ || !(training_.must_wait() || under_way_->ready())) return std::nullopt;
+  return wait_for_step();
+}
+
+std::optional<StepReport> Trainer::Work::wait_for_step() {
+  if (!under_way_) return std::nullopt;
   Result<StepReport> report = settle();
   if (!report || report->rounds.empty()) return std::nullopt;
   return *std::move(report);
+}
+
+std::vector<StepReport> Trainer::Work::end_period() {
+  std::vector<StepReport> applied;
+  if (auto report = wait_for_step()) applied.push_back(*std::move(report));
+  if (finished()) return applied;
+  begin_step(training_.begin(run()));
+  if (auto report = wait_for_step()) applied.push_back(*std::move(report));
+  return applied;
 }
 
 Result<StepReport> Trainer::Work::settle() {
@@ -422,6 +433,8 @@ std::vector<StepReport> Trainer::after_batch(double samples, std::optional<doubl
   return work_->after_batch(samples, loss);
 }
 std::optional<StepReport> Trainer::within_batch() { return work_->within_batch(); }
+std::optional<StepReport> Trainer::wait_for_step() { return work_->wait_for_step(); }
+std::vector<StepReport> Trainer::end_period() { return work_->end_period(); }
 bool Trainer::finished() const { return work_->finished(); }
 Result<StepReport> Trainer::finish() { return work_->finish(); }
 double Trainer::passed() const { return work_->passed(); }

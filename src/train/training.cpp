@@ -268,6 +268,29 @@ std::vector<float> Training::state() {
   return state;
 }
 
+// A period whose averaging step is under way is complete, and is averaged again after a resume.
+PartialPeriod Training::partial_period() {
+  if (!makes_local_steps()) return {};
+  PartialPeriod period;
+  period.steps = under_way_ && under_way_->takes_work ? plan_.period : steps_since_;
+  if (!has_replicas()) return period;
+  LocalWork work = waiting_;
+  if (under_way_) work += under_way_->work;
+  model_.fetch(model_.parameters);
+  if (work.batches == 0 || lineage_.is_far_out(update(work), plan_.outlier_factor)) return {};
+  period.samples = work.samples;
+  period.parameters.assign(model_.parameters.begin(), model_.parameters.end());
+  return period;
+}
+
+void Training::continue_period(const PartialPeriod& period) {
+  steps_since_ = period.steps;
+  if (period.parameters.size() != model_.parameters.size()) return;
+  std::ranges::copy(period.parameters, model_.parameters.begin());
+  model_.store(model_.parameters);
+  waiting_ = {period.samples, period.steps};
+}
+
 void Training::take_up(const RunState& downloaded) {
   load_state(std::span(downloaded.values).first(plan_.elements), downloaded.step, Standing::level,
              downloaded.work);

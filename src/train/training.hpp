@@ -20,6 +20,7 @@
 #include "train/lineage.hpp"
 #include "train/moshpit_sgd.hpp"
 #include "train/outer_steps.hpp"
+#include "train/partial_period.hpp"
 #include "train/step_under_way.hpp"
 #include "train/warnings.hpp"
 
@@ -85,6 +86,9 @@ class Training {
   // way, plan.elements values.
   void load_state(std::span<const float> state, std::uint64_t step, Standing standing,
                   double work = 0);
+  // What state() lacks of the current period, and the reverse, for right after load_state().
+  PartialPeriod partial_period();
+  void continue_period(const PartialPeriod& period);
   // As load_state(), for one that others gave.
   void take_up(const RunState& downloaded);
 

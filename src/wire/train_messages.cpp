@@ -276,6 +276,7 @@ Bytes encode(const Progress& progress) {
   message.set_left(progress.left);
   message.set_state_step(progress.state_step);
   message.set_state_digest(progress.state_digest);
+  message.set_data_digest(progress.data_digest);
   for (const PastLoss& loss : progress.lost) {
     wire::PastLoss& lost = *message.add_lost();
     lost.set_peer(to_wire(loss.peer));
@@ -297,6 +298,7 @@ std::optional<Progress> decode_progress(ByteView bytes) {
                     message.left()};
   progress.state_step = message.state_step();
   progress.state_digest = message.state_digest();
+  progress.data_digest = message.data_digest();
   if (static_cast<std::size_t>(message.lost_size()) > Progress::most_lost) return std::nullopt;
   for (const wire::PastLoss& one : message.lost()) {
     const auto loss = loss_from_wire(one);

@@ -82,6 +82,7 @@ struct Progress {
   std::vector<PastLoss> lost{};  // in its rounds, the newest last
   std::uint64_t state_step = 0;  // as in MemberStatus
   std::uint64_t state_digest = 0;
+  std::uint64_t data_digest = 0;
 };
 
 Bytes encode(const TrainQuestion& question);

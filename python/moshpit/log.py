@@ -1,0 +1,43 @@
+"""The logger "moshpit". It prints to stderr for as long as the script has not set up logging."""
+
+import logging
+import sys
+import warnings
+from types import FrameType
+from typing import Optional
+
+from moshpit import TrainingWarning
+
+logger = logging.getLogger("moshpit")
+
+
+class _Fallback(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        if not _is_configured() and not getattr(record, "is_python_warning", False):
+            print(self.format(record), file=sys.stderr, flush=True)
+
+
+_fallback = _Fallback()
+_fallback.setFormatter(logging.Formatter("%(asctime)s moshpit: %(message)s", "%H:%M:%S"))
+logger.addHandler(_fallback)
+
+
+def show_progress() -> None:
+    """Makes INFO the default level. A script that has set up logging keeps its own."""
+    if logger.level == logging.NOTSET and not _is_configured():
+        logger.setLevel(logging.INFO)
+
+
+def warn(message: str) -> None:
+    """Logs a problem, and issues it as a TrainingWarning from the caller of this package."""
+    logger.warning("%s", message, extra={"is_python_warning": True})
+    frame: Optional[FrameType] = sys._getframe()
+    level = 1
+    while frame is not None and frame.f_globals.get("__package__") == __package__:
+        frame, level = frame.f_back, level + 1
+    warnings.warn(message, TrainingWarning, stacklevel=level)
+
+
+def _is_configured() -> bool:
+    inherits = logger.propagate and logging.root.hasHandlers()
+    return inherits or any(handler is not _fallback for handler in logger.handlers)
