@@ -41,7 +41,7 @@ foreach(file ${files})
 endforeach()
 
 if(MOSHPIT_TESTS)
-  set(tests averaging shared_folder)
+  set(tests averaging shared_folder folder_faults)
   execute_process(COMMAND ${Python_EXECUTABLE} -c "import importlib.util; assert importlib.util.find_spec('torch')"
                   RESULT_VARIABLE has_no_torch ERROR_QUIET)
   if(NOT has_no_torch)

@@ -1,16 +1,22 @@
 """SharedFolder: lets spot instances find, resume or start a run through a shared folder."""
 
+import contextlib
+import logging
+import math
 import os
 import pathlib
 import threading
 import time
-import warnings
-import weakref
-from typing import Any, Dict, Optional, Tuple, Union
+from typing import Any, Dict, NamedTuple, Optional, Set, Tuple, Union
 
-from moshpit import Error
-from moshpit._moshpit import (
-    Checkpoint, Peer, RunPlan, Trainer, load_newest_checkpoint, save_checkpoint)
+from moshpit import Error, folder_files
+from moshpit._moshpit import Checkpoint, Peer, RunPlan, Trainer
+from moshpit.folder_checkpoints import Checkpoints, name_of
+from moshpit.folder_peers import MISSED_HEARTBEATS, Heartbeat, Presence, Registry, have_all_left
+
+_log = logging.getLogger("moshpit")
+
+_LAST_CALL = 2.0  # seconds for an answer from a run whose peers have all recorded their exit
 
 
 class SharedFolder:
@@ -25,23 +31,32 @@ class SharedFolder:
         folder.keep(trainer)
     folder.finish(trainer)
 
-    A folder keeps its first plan, so use a new folder for a new run. Anyone who can read the folder
-    can join the run. If a machine loses access to the folder for so long that the others restart
-    the run without it, its peer leaves and finish() raises Error: restart the script.
+    To stop early, as on SIGTERM, call folder.leave(trainer). The logger "moshpit" reports waits,
+    joins and checkpoints at INFO.
+
+    A folder keeps its first plan, so use a new folder for a new run. Only the user can read the
+    invite in it, and the folder's group if that may write to the folder. If a machine loses access
+    to the folder for so long that the others restart the run without it, its peer leaves and
+    finish() raises Error: restart the script.
     """
 
     def __init__(self, folder: Union[str, "os.PathLike[str]"], refresh: float = 20.0) -> None:
-        """Peers write a heartbeat every `refresh` seconds. The timeout is five times that."""
-        self.folder = pathlib.Path(folder)
-        self.folder.mkdir(parents=True, exist_ok=True)
-        self._sign = self.folder / "invite"  # with the run's id and the time: a sign of life
-        self._lock = self.folder / "beginning"
+        """Peers write a heartbeat every `refresh` seconds. The timeout is five times that.
+
+        Raises Error if the folder cannot be written, or cannot rename or lock files.
+        """
+        if not 0 < refresh < math.inf:
+            raise Error("invalid_argument", "`refresh` must be a positive number of seconds.")
+        self.folder = pathlib.Path(os.path.expanduser(folder)).absolute()
         self._refresh = refresh
-        self._peer: Optional["weakref.ref[Peer]"] = None
+        self._timeout = MISSED_HEARTBEATS * refresh
+        self._registry = Registry(self.folder)
+        folder_files.prepare(self.folder, self._registry.folder)
+        self._checkpoints = Checkpoints(self.folder, self._registry, refresh)
+        self._presence: Optional[Presence] = None
         self._kept_at = time.monotonic()
-        self._seen: Dict[str, int] = {}  # checkpoints, and when each was written
+        self._seen: Dict[int, int] = {}  # checkpoints, and when each was written
         self._seen_again = 0  # so many times without a change
-        self._passed_over: Dict[str, int] = {}  # diverged or corrupt, newer than the one loaded
 
     def take_part(self, plan: RunPlan, **options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
         """Joins the folder's run, resumes it if all its peers are gone, or starts it.
@@ -51,162 +66,214 @@ class SharedFolder:
         """
         if not {"listen", "advertise", "outbound_only"} & options.keys():
             options["listen"] = "0.0.0.0:0"
+        earlier = self._peer()
+        if earlier is None or earlier.has_left():
+            self.leave()
+        search = _Search(self._registry, self._refresh, options)
+        failures = 0
         while True:
-            sign = _text_of(self._sign)
-            peer = self._join(sign, options)
-            last = self._newest_checkpoint()
-            if peer is not None:  # who had the state may be gone before this peer has it
-                fits = last is not None and last.step <= peer.snapshot().step
-                return self._stay(peer), last if fits else None
-            if self._is_first(sign):
-                try:
-                    return self._begin(plan, last, options)
-                finally:
-                    self._lock.unlink(missing_ok=True)
+            try:
+                peer = search.look()
+                if peer is not None:
+                    return self._join(peer)
+                begun = self._begin(plan, search, options) if search.is_over else None
+                if begun:
+                    return begun
+                failures = 0
+            except OSError as error:
+                failures += 1
+                self._bear(error, failures)
+            time.sleep(self._refresh / 20)
 
     def keep(self, trainer: Trainer, every: float = 60.0) -> None:
         """Call this after each batch. One peer saves, with `every` seconds between saves."""
-        peer = self._peer() if self._peer else None
-        due = time.monotonic() - self._kept_at >= every
-        if peer is None or not due or not trainer.has_state():
+        if time.monotonic() - self._kept_at < every:
+            return
+        peer = self._peer()
+        if peer is None or peer.has_left() or not trainer.has_state():
             return
         if self._is_its_turn(peer):
-            self._save(trainer.checkpoint())
+            self._checkpoints.save(trainer.checkpoint(), peer.run, wait=False)
         self._kept_at = time.monotonic()  # a slow save must not use up the next interval
 
     def finish(self, trainer: Trainer) -> None:
         """Calls trainer.finish() and makes sure that the final state is saved in the folder."""
         trainer.finish()
-        peer = self._peer() if self._peer else None
-        last = trainer.checkpoint()
-        while peer and self._newest_step() < last.step and self._peers_before(peer) > 0:
-            time.sleep(self._refresh / 20)  # and whoever is late can have the state of this one
-        if self._newest_step() < last.step:
-            self._save(last)
+        run = self._presence.run if self._presence else ""
+        self._checkpoints.save(trainer.checkpoint(), run, wait=True, final=True)
 
-    def _peers_before(self, peer: Peer) -> int:
-        return sum(member.id < peer.id for member in peer.members())
+    def leave(self, trainer: Optional[Trainer] = None) -> None:
+        """Leaves the run, saves the trainer's state if it has any, and records the clean exit.
+
+        Once all machines have left, a replacement resumes without waiting for the timeout. The end
+        of the process also records the exit, but saves nothing. The peer may have left already, and
+        a second call does nothing. A failed save is a warning.
+        """
+        presence, self._presence = self._presence, None
+        if presence is None:
+            return
+        try:
+            checkpoint = trainer.checkpoint() if trainer and trainer.has_state() else None
+            presence.leave_run()  # first, so that the other peers do not wait during the save
+            if checkpoint is not None:
+                presence.record_leaving()
+                self._checkpoints.save(checkpoint, presence.run, wait=True)
+        finally:
+            presence.record_exit()
+
+    def _peer(self) -> Optional[Peer]:
+        return self._presence.peer() if self._presence else None
 
     def _is_its_turn(self, peer: Peer) -> bool:
         """The first of the peers saves. Where it does not, the next one steps in, and so on."""
-        seen = {file.name: _written_at(file) for file in self.folder.glob("step-*")}
-        self._seen_again = self._seen_again + 1 if seen == self._seen else 0
-        is_written = seen != self._seen and any(name.endswith(".unfinished") for name in seen)
-        self._seen = seen
-        return not is_written and self._seen_again >= 5 * self._peers_before(peer)
+        with contextlib.suppress(OSError):
+            seen = self._checkpoints.listed()
+            self._seen_again = self._seen_again + 1 if seen == self._seen else 0
+            self._seen = seen
+        return self._seen_again >= 5 * sum(member.id < peer.id for member in peer.members())
 
-    def _save(self, checkpoint: Checkpoint) -> None:
-        try:
-            save_checkpoint(self.folder, checkpoint)
-        except Error as error:  # training goes on, and the next one may succeed
-            warnings.warn(str(error))
+    def _bear(self, error: OSError, failures: int) -> None:
+        """Raises Error once the folder has failed for a whole timeout."""
+        if failures == 1:
+            _log.info("Cannot use %s (%s). Retrying for at most %.0f s.", self.folder, error,
+                      self._timeout)
+        is_denied = isinstance(error, PermissionError) and failures >= 3
+        if is_denied or failures * self._refresh / 20 >= self._timeout:
+            fix = ("Run all machines as one user, or give the folder to a group of their users "
+                   "(chgrp -R GROUP, chmod -R g+rwX)." if is_denied else "Check the mount.")
+            raise Error("io", f"Cannot use the shared folder {self.folder} ({error}), so this "
+                              f"machine neither joins nor starts a run. {fix}") from error
 
-    def _newest_step(self) -> int:
-        return max((_step_of(file) for file in self.folder.glob("step-*.checkpoint")
-                    if self._passed_over.get(file.name) != _written_at(file)), default=-1)
+    def _join(self, peer: Peer) -> Tuple[Peer, Optional[Checkpoint]]:
+        self._presence = Presence(self._registry, peer, self._refresh)
+        _log.info("Joined the run in %s at global step %d.", self.folder, peer.snapshot().step)
+        last = self._checkpoints.load_to_join()  # the others may go before they send the state
+        return peer, last if last is not None and last.step <= peer.snapshot().step else None
 
-    def _join(self, sign: Optional[str], options: Any) -> Optional[Peer]:
-        """None if nobody is there: then nobody gives another sign."""
-        if not sign:
-            return None
-        for _ in range(5):
-            try:
-                return Peer.join_run(sign.split()[0], **options)
-            except Error as error:
-                # The last one is that of a machine that finds its own address there.
-                if error.code not in ("unreachable", "refused", "invalid_argument"):
-                    raise
-                reason = error
-            if not self._changes(self._sign, sign):
+    def _begin(self, plan: RunPlan, search: "_Search",
+               options: Any) -> Optional[Tuple[Peer, Optional[Checkpoint]]]:
+        """Returns None if another machine turns out to be there."""
+        with self._checkpoints.locked(wait=True):  # a machine that has left may still be saving
+            if search.has_news():
                 return None
-            sign = _text_of(self._sign) or sign
-        raise reason  # somebody is there whom this machine does not reach
-
-    def _is_first(self, sign: Optional[str]) -> bool:
-        """Of those who see nobody one begins, and the others will see it."""
-        try:
-            os.close(os.open(self._lock, os.O_CREAT | os.O_EXCL))
-        except FileExistsError:
-            if not self._changes(self._lock, ""):  # whoever made it was taken back
-                self._lock.unlink(missing_ok=True)
-            return False
-        if _text_of(self._sign) == sign:
-            return True
-        self._lock.unlink(missing_ok=True)  # somebody has begun meanwhile
-        return False
-
-    def _changes(self, file: pathlib.Path, text: str) -> bool:
-        """Waits for as long as somebody who is there would need to write, or remove, the file."""
-        until = time.monotonic() + 5 * self._refresh
-        while time.monotonic() < until:
-            time.sleep(self._refresh / 20)
-            if _text_of(file) != text:
-                return True
-        return False
-
-    def _newest_checkpoint(self) -> Optional[Checkpoint]:
-        """One that is there and cannot be read is an Error: the run is not to begin anew."""
-        files = {file: _written_at(file) for file in self.folder.glob("step-*.checkpoint")}
-        if not files:
-            return None
-        last = load_newest_checkpoint(self.folder)
-        self._passed_over = {file.name: at for file, at in files.items()
-                             if _step_of(file) > last.step}
-        return last
-
-    def _begin(self, plan: RunPlan, last: Optional[Checkpoint],
-               options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
+            last = self._checkpoints.load_to_resume()
+            peer = Peer.start_run(last.plan if last else plan,
+                                  steps_begun=last.step if last else 0, **options)
+            with contextlib.ExitStack() as undo:
+                undo.callback(peer.leave)
+                if search.has_news() or not self._registry.claim(search.runs + 1, peer.run):
+                    return None
+                undo.pop_all()
+            self._presence = Presence(self._registry, peer, self._refresh)
         if last is None:
-            peer = Peer.start_run(plan, **options)
+            _log.info("Started a new run in %s.", self.folder)
         else:
-            peer = Peer.start_run(last.plan, steps_begun=last.step, **options)
-        self._give_sign(peer)
-        return self._stay(peer), last
+            _log.info("Resumed the run from %s, at global step %d.",
+                      self.folder / name_of(last.step), last.step)
+        return peer, last
 
-    def _stay(self, peer: Peer) -> Peer:
-        self._peer = weakref.ref(peer)
-        threading.Thread(target=self._give_signs, args=(self._peer,), daemon=True).start()
+
+class _View(NamedTuple):
+    """What one look at the folder shows."""
+
+    runs: int
+    heartbeats: Set[Heartbeat]
+    is_unused: bool
+    all_are_leaving: bool  # so an attempt to connect would take 15 s to fail
+    all_left: bool
+
+
+class _Search:
+    """Watches a folder until its run can be joined or is known to be over."""
+
+    def __init__(self, registry: Registry, refresh: float, options: Any) -> None:
+        self.is_over = False
+        self.runs = 0  # that the folder had at the last look
+        self._registry = registry
+        self._refresh = refresh
+        self._options = options
+        self._seen: Set[Heartbeat] = set()
+        self._tried: Set[Heartbeat] = set()
+        self._quiet = 0.0  # seconds without news. Time in which reads fail does not count.
+        self._failed_joins = 0
+        self._began = time.monotonic()
+        self._has_logged = False
+
+    def look(self) -> Optional[Peer]:
+        """Returns a peer if it could join. Otherwise it updates `is_over`."""
+        began = time.monotonic()
+        view = self._read()
+        if self._is_news(view):
+            self._quiet = 0.0
+        self._seen |= view.heartbeats
+        self.runs = view.runs
+        invite = None
+        untried = view.heartbeats - self._tried
+        if untried and (view.all_left or not view.all_are_leaving):
+            invite = max(untried, key=lambda heartbeat: heartbeat.time_ns).invite
+            self._tried |= untried
+        self.is_over = (view.is_unused or (view.all_left and not (invite and _answers(invite)))
+                        or self._quiet >= MISSED_HEARTBEATS * self._refresh)
+        if self.is_over:
+            return None
+        peer = self._try_to_join(invite) if invite else None
+        if peer is None and not self._has_logged:
+            _log.info("No peer of the run in %s answers, but not all have recorded their exit. "
+                      "Waiting at most %.0f s for a heartbeat before resuming without them.",
+                      self._registry.folder.parent, MISSED_HEARTBEATS * self._refresh)
+            self._has_logged = True
+        self._quiet += time.monotonic() - began + self._refresh / 20
         return peer
 
-    def _give_signs(self, known: "weakref.ref[Peer]") -> None:
-        while True:
-            time.sleep(self._refresh)
-            peer = known()
-            if peer is None or peer.has_left():
-                return
-            try:
-                sign = _text_of(self._sign)
-                if sign and peer.run not in sign:
-                    warnings.warn("The other machines restarted this folder's run, so this peer "
-                                  "leaves. Restart the script to rejoin.")
-                    return peer.leave()
-                self._give_sign(peer)
-            except OSError as error:
-                warnings.warn(f"Cannot write the heartbeat to the shared folder: {error}")
-            del peer  # or it would stay in the run for as long as this thread sleeps
+    def has_news(self) -> bool:
+        return self._is_news(self._read())
 
-    def _give_sign(self, peer: Peer) -> None:
-        """It names those who are there now. By one that nobody can dial nobody could come."""
-        if not peer.snapshot().addresses:
-            return
-        new = self.folder / f"invite.{peer.id}"
-        new.write_text(f"{peer.invite()} {peer.run} {time.time_ns()}")
-        new.replace(self._sign)
+    def _is_news(self, view: _View) -> bool:
+        return view.runs != self.runs or not view.heartbeats <= self._seen
 
+    def _read(self) -> _View:
+        runs = self._registry.runs()
+        text = folder_files.read(self._registry.invite_file)
+        records = self._registry.records()
+        found = [Heartbeat(record.invite, record.run, record.time_ns)
+                 for record in records.values() if record and record.invite]
+        heartbeats = {heartbeat for heartbeat in [Heartbeat.parse(text), *found]
+                      if heartbeat and heartbeat.run not in runs[:-1]}
+        is_unused = not runs and text is None and not records
+        is_known = bool(runs) and all(heartbeat.run == runs[-1] for heartbeat in heartbeats)
+        current = [record for record in records.values() if record and record.run in runs[-1:]]
+        leaving = is_known and any(not record.left for record in current) and not any(
+            record.invite for record in current)
+        return _View(len(runs), heartbeats, is_unused, leaving,
+                     is_known and have_all_left(records, runs[-1]))
 
-def _text_of(file: pathlib.Path) -> Optional[str]:
-    try:
-        return file.read_text()
-    except FileNotFoundError:
+    def _try_to_join(self, invite: str) -> Optional[Peer]:
+        if not self._has_logged:
+            _log.info("Connecting to the run in %s.", self._registry.folder.parent)
+        try:
+            return Peer.join_run(invite, **self._options)
+        except Error as error:
+            # The last one is that of a machine that finds its own address there.
+            if error.code not in ("unreachable", "refused", "invalid_argument"):
+                raise
+            self._failed_joins += 1
+            if (self._failed_joins > MISSED_HEARTBEATS
+                    and time.monotonic() - self._began > MISSED_HEARTBEATS * self._refresh):
+                raise  # somebody is there whom this machine does not reach
         return None
 
 
-def _step_of(file: pathlib.Path) -> int:
-    return int(file.name[len("step-"):].split(".")[0])
+def _answers(invite: str) -> bool:
+    """Asks from a thread, because connecting to a machine that is gone takes 15 s to fail."""
+    answered = threading.Event()
 
+    def ask() -> None:
+        with contextlib.suppress(Error):
+            observer = Peer.join_run(invite, observer=True, outbound_only=True)
+            answered.set()
+            observer.leave()
 
-def _written_at(file: pathlib.Path) -> int:
-    try:
-        return file.stat().st_mtime_ns
-    except OSError:  # it was removed meanwhile
-        return 0
+    thread = threading.Thread(target=ask, daemon=True)
+    thread.start()
+    thread.join(_LAST_CALL)
+    return answered.is_set()

@@ -106,7 +106,7 @@ class SharedFolder(unittest.TestCase):
             clock.return_value += 100
 
         with mock.patch("moshpit.shared_folder.time.monotonic", clock), \
-                mock.patch("moshpit.shared_folder.save_checkpoint", side_effect=save) as saved:
+                mock.patch("moshpit.folder_checkpoints.save_checkpoint", side_effect=save) as saved:
             for _ in range(10):  # batches of 25 s
                 clock.return_value += 25
                 folder.keep(trainer, every=60)

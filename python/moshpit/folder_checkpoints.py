@@ -1,0 +1,141 @@
+"""The checkpoints of a shared folder: one save at a time, and loads that survive failed reads."""
+
+import contextlib
+import logging
+import re
+import time
+import warnings
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Optional
+
+from moshpit import Error, folder_files
+from moshpit._moshpit import Checkpoint, load_newest_checkpoint, save_checkpoint
+from moshpit.folder_peers import MISSED_HEARTBEATS, Registry
+
+_log = logging.getLogger("moshpit")
+
+_ATTEMPTS = 3  # a file that fails so often is damaged, and not merely read at a bad moment
+_SHORTEST_LOCK_TIMEOUT = 2.0  # seconds; a busy machine can stall the holder for less than that
+
+
+def name_of(step: int) -> str:
+    return f"step-{step:020}.checkpoint"
+
+
+class Checkpoints:
+    """Saves and loads for one machine. Only the caller's thread uses it."""
+
+    def __init__(self, folder: Path, registry: Registry, refresh: float) -> None:
+        self._folder = folder
+        self._registry = registry
+        self._pause = refresh / 20
+        self._timeout = MISSED_HEARTBEATS * refresh
+        self._lock_timeout = max(refresh, _SHORTEST_LOCK_TIMEOUT)
+        self._lock = folder_files.Lock(registry.folder / "saving", self._lock_timeout)
+        self._latest = registry.folder / "saved"  # the step of the last save, and "final"
+        self._passed_over: dict[int, int] = {}  # diverged or corrupt, newer than the one loaded
+
+    def listed(self) -> dict[int, int]:
+        """Returns the modification time of each checkpoint by its step, or raises OSError."""
+        found = {}
+        for file in self._folder.iterdir():
+            if match := re.fullmatch(r"step-(\d{20})\.checkpoint", file.name):
+                with contextlib.suppress(FileNotFoundError):
+                    found[int(match[1])] = file.stat().st_mtime_ns
+        return found
+
+    @contextlib.contextmanager
+    def locked(self, *, wait: bool) -> Iterator[bool]:
+        """Yields whether this machine may save. With `wait`, it always may."""
+        has_logged = False
+        while True:
+            with self._lock.attempt() as is_held:
+                if is_held or not wait:
+                    yield is_held
+                    return
+            if not has_logged:
+                _log.info("Waiting for another machine to finish with the checkpoints in %s. If "
+                          "it has died, this takes at most %.0f s.", self._folder,
+                          self._lock_timeout)
+                has_logged = True
+            time.sleep(min(self._pause, 0.2))
+
+    def save(self, checkpoint: Checkpoint, run: str, *, wait: bool, final: bool = False) -> None:
+        """Saves unless the folder has a later state. A failure is a warning.
+
+        With `wait` there is no later chance, so it waits for other saves and retries.
+        """
+        for attempts_left in reversed(range(_ATTEMPTS if wait else 1)):
+            try:
+                with self.locked(wait=wait) as is_held:
+                    if is_held and not self._registry.is_replaced(run):
+                        self._save_if_newer(checkpoint, final=final)
+            except (Error, OSError) as error:
+                if attempts_left and (isinstance(error, OSError) or error.code == "io"):
+                    time.sleep(self._pause)
+                    continue
+                warnings.warn(f"Cannot save a checkpoint in {self._folder}: {error}", stacklevel=3)
+            return
+
+    def _save_if_newer(self, checkpoint: Checkpoint, *, final: bool) -> None:
+        newest = max((step for step, written in self.listed().items()
+                      if self._passed_over.get(step) != written), default=-1)
+        if newest > checkpoint.step or (newest == checkpoint.step and self._is_final(newest)):
+            return
+        file = save_checkpoint(self._folder, checkpoint)
+        folder_files.share_with_group(self._folder / name_of(checkpoint.step))
+        _log.info("Saved the checkpoint %s.", file)
+        folder_files.replace(self._latest, f"{checkpoint.step}{' final' if final else ''}\n")
+
+    def _is_final(self, step: int) -> bool:
+        return folder_files.read(self._latest) == f"{step} final\n"
+
+    def load_to_join(self) -> Optional[Checkpoint]:
+        """Returns the newest checkpoint, or None if that fails: the run's peers have the state."""
+        for _ in range(_ATTEMPTS):
+            with contextlib.suppress(Error, OSError):
+                return self._load()
+            time.sleep(self._pause)
+        return None
+
+    def load_to_resume(self) -> Optional[Checkpoint]:
+        """Returns None only if there is no checkpoint, so that a failed read loses no training."""
+        self._await_latest()
+        deadline = time.monotonic() + self._timeout
+        attempts = 0
+        while True:
+            attempts += 1
+            try:
+                checkpoint = self._load()
+                if not self._passed_over or attempts >= _ATTEMPTS:
+                    return checkpoint
+            except Error as error:
+                is_damaged = " failed: " not in str(error)  # as a system call's error says
+                if attempts >= _ATTEMPTS and (is_damaged or time.monotonic() >= deadline):
+                    raise
+            time.sleep(self._pause)
+
+    def _await_latest(self) -> None:
+        """Waits for a lagging listing to show the checkpoint that was saved last."""
+        match = re.fullmatch(r"(\d+)( final)?\n", folder_files.read(self._latest) or "")
+        if not match or max(self.listed(), default=-1) >= int(match[1]):
+            return
+        name = name_of(int(match[1]))
+        _log.info("Waiting at most %.0f s for %s, which was saved last, to appear in %s. If you "
+                  "removed it, also remove %s.", self._timeout, name, self._folder, self._latest)
+        deadline = time.monotonic() + self._timeout
+        while max(self.listed(), default=-1) < int(match[1]) and self._latest.exists():
+            if time.monotonic() >= deadline:
+                warnings.warn(f"{name} is missing from {self._folder}, so the run continues "
+                              "without it.", stacklevel=2)
+                folder_files.remove(self._latest)
+                return
+            time.sleep(self._pause)
+
+    def _load(self) -> Optional[Checkpoint]:
+        listed = self.listed()
+        checkpoint = load_newest_checkpoint(self._folder) if listed else None
+        self._passed_over = {step: written for step, written in listed.items()
+                             if checkpoint and step > checkpoint.step}
+        return checkpoint

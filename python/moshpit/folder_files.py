@@ -1,0 +1,200 @@
+"""File operations for a folder that several machines share.
+
+They rely on two things only: a rename replaces a file atomically, and of several machines that
+create one file exclusively only one succeeds. Any read may fail or return old contents.
+"""
+
+import contextlib
+import os
+import re
+import secrets
+import stat
+import threading
+import time
+import warnings
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Optional
+
+from moshpit import Error
+
+# These emulate rename and exclusive creation on one machine, so trying them out proves nothing.
+_BUCKET_MOUNTS = ("gcsfuse", "s3fs", "mountpoint-s3", "goofys", "geesefs", "rclone", "blobfuse",
+                  "blobfuse2")
+_USE_A_FILE_SYSTEM = ("Use a network file system such as NFS, EFS, Filestore or Lustre, or pass "
+                      "an invite between the machines instead of sharing a folder.")
+_MOUNTS = Path("/proc/self/mounts")
+
+
+def read(file: Path) -> Optional[str]:
+    """Returns None if the file does not exist. Other failures raise OSError."""
+    try:
+        return file.read_text(encoding="ascii", errors="replace")
+    except FileNotFoundError:
+        return None
+
+
+def create(file: Path, text: str = "") -> None:
+    """Creates a file that other users cannot read at any time, or raises FileExistsError."""
+    descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    try:
+        with os.fdopen(descriptor, "w", encoding="ascii") as stream:
+            share_with_group(file)
+            stream.write(text)
+    except OSError:
+        remove(file)
+        raise
+
+
+def replace(file: Path, text: str) -> None:
+    """Writes a file atomically, with the permissions of create()."""
+    new = file.with_name(f"{file.name}.{secrets.token_hex(8)}.new")
+    create(new, text)
+    try:
+        new.replace(file)
+    except OSError:
+        remove(new)
+        raise
+
+
+def remove(file: Path) -> None:
+    """Removes a file if that is possible."""
+    with contextlib.suppress(OSError):
+        file.unlink()
+
+
+def share_with_group(path: Path) -> None:
+    """If a group may write to the parent folder, gives it access, whatever the umask is."""
+    with contextlib.suppress(OSError):  # some file systems have no permissions
+        parent = path.parent.stat()
+        if parent.st_mode & stat.S_IWGRP:
+            with contextlib.suppress(PermissionError):  # this user is not in that group
+                os.chown(path, -1, parent.st_gid)
+        if path.is_dir():
+            path.chmod(stat.S_IMODE(parent.st_mode))
+        elif parent.st_mode & stat.S_IWGRP:
+            path.chmod(0o640)
+
+
+def prepare(folder: Path, subfolder: Path) -> None:
+    """Creates both folders, and raises Error if machines cannot coordinate through them."""
+    bucket = _bucket_mount_of(folder)
+    if bucket:
+        raise Error("io", f"The shared folder {folder} is on a bucket mount ({bucket}), which "
+                          f"cannot rename or lock files atomically. {_USE_A_FILE_SYSTEM}")
+    first, second = (folder / f"probe.{secrets.token_hex(8)}" for _ in range(2))
+    try:
+        with _needed_to(folder, "be written", "Check its path, its permissions and its free "
+                                              "space, and that it is not mounted read-only."):
+            folder.mkdir(parents=True, exist_ok=True)
+            first.write_bytes(b"")
+            with contextlib.suppress(FileExistsError):
+                subfolder.mkdir(0o700)
+            share_with_group(subfolder)
+        with _needed_to(folder, "lock files", _USE_A_FILE_SYSTEM):
+            create(second, "probe")
+            with contextlib.suppress(FileExistsError):
+                create(second, "probe")
+                raise OSError("an existing file was created exclusively a second time")
+        with _needed_to(folder, "rename files", _USE_A_FILE_SYSTEM):
+            second.replace(first)
+        _warn_if_public(first)
+    finally:
+        remove(first)
+        remove(second)
+
+
+@contextlib.contextmanager
+def _needed_to(folder: Path, ability: str, fix: str) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise Error("io", f"The shared folder {folder} cannot {ability} "
+                          f"({error.strerror or error}). {fix}") from error
+
+
+def _bucket_mount_of(folder: Path) -> Optional[str]:
+    try:
+        mounts = [line.split() for line in os.fsdecode(_MOUNTS.read_bytes()).splitlines()]
+    except OSError:
+        return None
+    real = Path(os.path.realpath(folder))
+    depth, bucket = 0, None
+    for source, escaped, kind, *_ in mounts:
+        point = Path(re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), escaped))
+        if real.is_relative_to(point) and len(point.parts) >= depth:
+            name = source if kind == "fuse" else kind.removeprefix("fuse.")
+            depth, bucket = len(point.parts), name if name in _BUCKET_MOUNTS else None
+    return bucket
+
+
+def _warn_if_public(file: Path) -> None:
+    with contextlib.suppress(OSError):
+        if file.stat().st_mode & stat.S_IROTH and all(
+                parent.stat().st_mode & stat.S_IXOTH for parent in file.resolve().parents):
+            warnings.warn(f"The shared folder {file.parent} ignores file permissions, so every "
+                          "user of this machine can read the invite and join the run. Mount it "
+                          "with file_mode=0660, or below a private directory.", stacklevel=2)
+
+
+class Lock:
+    """A lock between machines. The holder keeps changing the file, so a dead holder is noticed.
+
+    flock() would not do: on sshfs, and on NFS with `nolock`, it succeeds on every machine.
+    """
+
+    def __init__(self, file: Path, timeout: float) -> None:
+        self._file = file
+        self._timeout = timeout
+        self._seen: Optional[str] = None
+        self._seen_at = 0.0
+        self._holder: Optional[int] = None  # the thread
+
+    @contextlib.contextmanager
+    def attempt(self) -> Iterator[bool]:
+        """Yields whether this process holds the lock. Does not wait for another holder."""
+        if self._holder == threading.get_ident():  # a signal handler has interrupted the holder
+            yield True
+            return
+        token = secrets.token_hex(8)
+        try:
+            create(self._file, token)
+        except FileExistsError:
+            self._remove_if_abandoned()
+            token = ""
+        if not token:
+            yield False
+            return
+        released = threading.Event()
+        renewal = threading.Thread(target=self._renew, args=(token, released), daemon=True)
+        try:
+            self._holder = threading.get_ident()
+            with contextlib.suppress(RuntimeError):  # no thread can start in an atexit handler
+                renewal.start()
+            yield True
+        finally:
+            released.set()
+            self._holder = None
+            if renewal.is_alive():
+                renewal.join()
+            if not self._was_taken_over(token):
+                remove(self._file)
+
+    def _was_taken_over(self, token: str) -> bool:
+        try:
+            return not token.startswith((read(self._file) or "")[:len(token)])
+        except OSError:
+            return False
+
+    def _renew(self, token: str, released: threading.Event) -> None:
+        while not released.wait(self._timeout / 10) and not self._was_taken_over(token):
+            with contextlib.suppress(OSError), self._file.open("r+", encoding="ascii") as stream:
+                stream.write(f"{token} {time.time_ns()}")
+
+    def _remove_if_abandoned(self) -> None:
+        text = read(self._file)
+        if text is None or text != self._seen:
+            self._seen, self._seen_at = text, time.monotonic()
+        elif time.monotonic() - self._seen_at >= self._timeout:
+            self._seen = None
+            remove(self._file)
