@@ -39,16 +39,24 @@ ProgressBoard::Estimate ProgressBoard::estimate(std::uint64_t step, Time now) co
   all.target = target_;
   double most = 0;  // of one other peer
   double rest = 0;
+  double own_guess = 0;
   for (const auto& [peer, heard] : heard_) {
     const Duration since = now - heard.at;
     if (since > std::max(believed_for, pauses_believed * heard.pause)) continue;
     ++all.peers;
     all.samples_per_second += heard.work.samples_per_second;
     const double done = done_by(heard, step, now);
-    rest += peer == self_ ? done : std::min(done, most);
-    if (peer != self_) most = std::max(done, most);
+    if (peer == self_) {
+      // This peer decides between two batches, where its own count is exact.
+      const double exact = heard.work.step >= step ? heard.work.samples : 0;
+      rest += exact;
+      own_guess = done - exact;
+    } else {
+      rest += std::min(done, most);
+      most = std::max(done, most);
+    }
   }
-  all.samples = rest + most;
+  all.samples = rest + most + own_guess;
   all.confirmed = rest + std::min(rest, most);
   return all;
 }

@@ -111,6 +111,15 @@ TEST(ProgressBoard, WhoDoesMostOfABatchKnowsWhenItIsMade) {
   EXPECT_TRUE(board.estimate(4, start).reached());
 }
 
+// A pause right after a step would otherwise begin the next one without any gradient.
+TEST(ProgressBoard, APeerDoesNotGuessItsOwnSamples) {
+  ProgressBoard board(1000, self);
+  board.hear(self, WorkDone{4, 0, 1000}, start);
+  EXPECT_FALSE(board.estimate(4, start + 2s).reached());
+  board.hear(self, WorkDone{4, 1000, 1000}, start + 2s);
+  EXPECT_TRUE(board.estimate(4, start + 2s).reached());
+}
+
 // Its turn to look may come again an hour later.
 TEST(ProgressBoard, WhoLooksNoMoreKnowsOfItsOwnWorkOnly) {
   ProgressBoard board(1000, self);
