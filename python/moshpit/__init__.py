@@ -1,7 +1,8 @@
 """Train one model on many machines that are unequal, badly connected and may disappear.
 
-A Peer connects this process to a run. A TorchModel wraps a PyTorch module and its optimizer, and a
-Trainer trains it together with the other peers. See examples/04_pytorch.py for a complete script.
+Wrap your optimizer in an Optimizer; examples/quickstart.py is a complete script. It is built on
+three public classes: a Peer connects this process to a run, a TorchModel wraps a PyTorch module and
+its optimizer, and a Trainer trains it together with the other peers.
 """
 
 from typing import TYPE_CHECKING
@@ -9,14 +10,18 @@ from typing import TYPE_CHECKING
 from moshpit._moshpit import (
     Checkpoint, LostPeer, MemberStatus, Peer, RoundReport, RunPlan, Snapshot, StepHandle,
     StepOutcome, StepReport, Trainer, load_newest_checkpoint, plan_for, save_checkpoint, steps_for)
+from moshpit._moshpit import ChunkReport, DownloadProgress
 from moshpit.trained_model import TrainedModel
 
 if TYPE_CHECKING:
+    from moshpit.frameworks import attach
+    from moshpit.optimizer import Optimizer
     from moshpit.shared_folder import SharedFolder
     from moshpit.torch_model import TorchModel
     from moshpit.transformers_callback import TransformersCallback
 
 __all__ = [
+    "ChunkReport", "DownloadProgress", "Optimizer", "attach",
     "Checkpoint", "Error", "LostPeer", "MemberStatus", "Peer", "RoundReport", "RunPlan",
     "SharedFolder", "Snapshot", "StepHandle", "StepOutcome", "StepReport", "TorchModel",
     "TrainedModel", "Trainer", "TrainingWarning", "TransformersCallback", "load_newest_checkpoint",
@@ -49,6 +54,12 @@ class TrainingWarning(UserWarning):
 
 def __getattr__(name: str) -> object:
     """Imports these classes on first use, so that PyTorch and Transformers stay optional."""
+    if name == "attach":
+        from moshpit.frameworks import attach
+        return attach
+    if name == "Optimizer":
+        from moshpit.optimizer import Optimizer
+        return Optimizer
     if name == "SharedFolder":
         from moshpit.shared_folder import SharedFolder
         return SharedFolder

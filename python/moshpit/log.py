@@ -29,13 +29,17 @@ def show_progress() -> None:
 
 
 def warn(message: str) -> None:
-    """Logs a problem, and issues it as a TrainingWarning from the caller of this package."""
+    """Logs a problem, and issues it as a TrainingWarning at the line of the user's script."""
     logger.warning("%s", message, extra={"is_python_warning": True})
     frame: Optional[FrameType] = sys._getframe()
     level = 1
-    while frame is not None and frame.f_globals.get("__package__") == __package__:
+    while frame is not None and _package_of(frame) in ("moshpit", "torch"):
         frame, level = frame.f_back, level + 1
     warnings.warn(message, TrainingWarning, stacklevel=level)
+
+
+def _package_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
 def _is_configured() -> bool:

@@ -8,6 +8,7 @@ import torch
 from torch import Tensor
 
 from moshpit import TrainingWarning
+from moshpit.torch_shards import local_part
 from moshpit.torch_tensors import as_real, bytes_of
 
 _SAMPLES = 1000  # values of each tensor; reading a whole pretrained model would take too long
@@ -17,7 +18,7 @@ def fingerprint(word: str, tensors: Iterable[Tensor]) -> int:
     """Hashes samples as bfloat16, because some peers may hold float32 weights in fewer bits."""
     values = word.encode()
     for tensor in tensors:
-        values += bytes_of(_sample(tensor).float().bfloat16()).numpy().tobytes()
+        values += bytes_of(sample_of(tensor).float().bfloat16()).numpy().tobytes()
     return int.from_bytes(hashlib.sha256(values).digest()[:8], "little") if values else 0
 
 
@@ -25,11 +26,11 @@ class FrozenWatch:
     """Warns once if the training loop changes a frozen parameter, as it does with EMA weights."""
 
     def __init__(self, frozen: dict[str, Tensor]) -> None:
-        self._samples = {name: _sample(tensor) for name, tensor in frozen.items()}
+        self._samples = {name: sample_of(tensor) for name, tensor in frozen.items()}
 
     def check(self, parameters: dict[str, Tensor]) -> None:
         for name in sorted(self._samples.keys() & parameters.keys()):
-            before, now = self._samples[name], _sample(parameters[name])
+            before, now = self._samples[name], sample_of(parameters[name])
             self._samples[name] = now
             if not torch.equal(bytes_of(before.to(now.dtype)), bytes_of(now)):
                 self._samples = {}
@@ -41,10 +42,11 @@ class FrozenWatch:
                 return
 
 
-def _sample(tensor: Tensor) -> Tensor:
+def sample_of(tensor: Tensor) -> Tensor:
+    """Returns evenly spaced values on the CPU. A sample is its own sample."""
     if tensor.is_meta:  # offloaded to disk
         return torch.empty(0, device="cpu")
-    values = tensor.detach()
+    values = local_part(tensor).detach()
     if values.layout != torch.strided:
         values = values.coalesce().values() if values.is_sparse else values.values()
     flat = as_real(values).flatten()

@@ -6,6 +6,7 @@ is all zero shows that no peer's batch reached the parameter.
 """
 
 from collections.abc import Iterable
+from typing import Optional
 
 import torch
 from torch import Tensor
@@ -15,9 +16,8 @@ from moshpit.torch_tensors import as_real, assign
 _MARKER = 2.0**-90  # far below any gradient that matters, and still a float32 when weighted
 
 
-def fetch_gradient(parameter: Tensor, copy: Tensor) -> None:
-    gradient = parameter.grad
-    if gradient is None or not parameter.requires_grad or copy.numel() == 0:
+def fetch_gradient(gradient: Optional[Tensor], copy: Tensor) -> None:
+    if gradient is None or copy.numel() == 0:
         copy.zero_()
         return
     copy.copy_(as_real(gradient.to_dense() if gradient.is_sparse else gradient))

@@ -16,12 +16,16 @@ from moshpit import (
 from moshpit.layout import Entry
 from moshpit.torch_buffers import NamedBuffers, PositionalBuffers
 from moshpit.torch_frozen import FrozenWatch, fingerprint
-from moshpit.torch_optimizer import WrappedOptimizer, needs_sparse_gradients, placement_of
+from moshpit.torch_optimizer import WrappedOptimizer, needing_sparse_gradients, placement_of
+from moshpit.torch_optimizers import OneOrMore, as_one, members_of, name_of
 from moshpit.torch_tensors import Vector, as_real, assign, check_trainable, entry_for, parameters_of
 
 
 class TorchModel(TrainedModel):
     """Wraps a module and its optimizer. Call trainer.after_batch() instead of optimizer.step().
+
+    `optimizer` may be a list, such as Muon for the matrices and AdamW for the rest. The attribute
+    `optimizer` is then one optimizer that steps them all.
 
     The peers average the parameters that require gradients, the floating-point buffers that some
     peer changes (such as BatchNorm's running statistics, and its batch count if its momentum is
@@ -47,11 +51,14 @@ class TorchModel(TrainedModel):
     too.
     """
 
-    def __init__(self, module: torch.nn.Module, optimizer: Optimizer,
+    _spans_ranks = False
+
+    def __init__(self, module: torch.nn.Module, optimizer: OneOrMore,
                  average_moments: bool = True, *, also_average: Iterable[str] = ()) -> None:
-        _refuse_replicas()
+        if not self._spans_ranks:
+            _refuse_replicas()
         self.module = module
-        self.optimizer = optimizer
+        self.optimizer = as_one(optimizer)
         self._average_moments = average_moments
         self._trainer: Callable[[], Optional[Trainer]] = lambda: None  # see step_by()
         self._samples = 0.0
@@ -63,11 +70,11 @@ class TorchModel(TrainedModel):
             check_trainable(name, parameter)
         self._shapes = {name: parameter.shape for name, parameter in trained.items()}
         self._also_averaged = _select(also_average, self._frozen_parameters())
-        self._wrapped = WrappedOptimizer(optimizer, trained)
+        self._wrapped = WrappedOptimizer(self.optimizer, trained)
         if not set(module.parameters()).issuperset(self._wrapped.parameters()):
             raise Error("invalid_argument", "The optimizer has parameters that do not belong to "
                                             "this module: create it from module.parameters().")
-        is_sgd = isinstance(self._wrapped.inner, torch.optim.SGD)
+        is_sgd = all(isinstance(one, torch.optim.SGD) for one in members_of(self._wrapped.inner))
         self.divides_by_state = average_moments and not is_sgd
         if not average_moments:
             self.own_memory = np.ones(1, np.float32)  # is zero when the optimizer is to forget
@@ -82,14 +89,14 @@ class TorchModel(TrainedModel):
     def frozen(self) -> int:
         """A fingerprint of the frozen weights, and of the optimizer's type if its state is sent."""
         # PEFT keeps what it trains a copy of, and that may be a classifier drawn at random.
-        frozen = {name: parameter for name, parameter in self._frozen_parameters().items()
+        frozen = {name: parameter for name, parameter in self._frozen_values().items()
                   if ".original_module." not in name}
         if not self.layout:
-            kind = type(self.optimizer).__name__ if self._average_moments else ""
+            kind = name_of(self.optimizer) if self._average_moments else ""
             by_position = fingerprint(kind, frozen.values())
             if self._frozen_of_run in (0, by_position):
                 return by_position
-        kind = type(self._wrapped.inner).__name__ if self._average_moments else ""
+        kind = name_of(self._wrapped.inner) if self._average_moments else ""
         return fingerprint(kind, [frozen[name] for name in sorted(frozen)
                                   if name not in self._also_averaged])
 
@@ -143,16 +150,11 @@ class TorchModel(TrainedModel):
             self._wrapped.check_whole_gradients()
             self._buffers.check()
             for name, parameter in self._parameters().items():
-                torch_gradients.fetch_gradient(parameter, self._vectors[part].views[name])
+                gradient = parameter.grad if parameter.requires_grad else None
+                self._fetch_gradient(gradient, self._vectors[part].views[name])
         elif part != "own_memory":
             for name, tensor in self._tensors(part).items():
-                view = self._vectors[part].views[name]
-                if view.data_ptr() == tensor.data_ptr():
-                    continue
-                view.copy_(as_real(tensor))
-                # What only the optimizer looks at may lie in the copy from now on.
-                if part == "optimizer_state" and placement_of(view) == placement_of(tensor):
-                    tensor.data = view
+                self._fetch_tensor(part, tensor, self._vectors[part].views[name])
         if part == "parameters":
             self._watch.check(self._frozen_parameters())
             if not self.optimizer_state.size:  # an empty part is never fetched
@@ -163,23 +165,41 @@ class TorchModel(TrainedModel):
         if part in ("statistics", "attachments"):
             self._buffers.store(part)
         elif part == "gradients":
-            sparse = needs_sparse_gradients(self._wrapped.inner)
+            sparse = needing_sparse_gradients(self._wrapped.inner)
             for name, parameter in self._parameters().items():
-                torch_gradients.store_gradient(parameter, self._vectors[part].views[name], sparse)
+                values = self._values_to_store(self._vectors[part].views[name])
+                torch_gradients.store_gradient(parameter, values, parameter in sparse)
         elif part == "own_memory":
             if not self.own_memory[0]:
                 self.optimizer.state.clear()
             self.own_memory[0] = 1
         else:
             for name, tensor in self._tensors(part).items():
-                view = self._vectors[part].views[name]
-                if view.data_ptr() != tensor.data_ptr():
-                    assign(tensor, view)
+                values = self._values_to_store(self._vectors[part].views[name])
+                if self._spans_ranks or values.data_ptr() != tensor.data_ptr():
+                    assign(tensor, values)
 
     def gradients_are_finite(self) -> bool:
         self._buffers.check()
         trained = self._parameters()
         return self._wrapped.scales_in_step() or torch_gradients.are_finite(trained.values())
+
+    def _fetch_tensor(self, part: str, tensor: Tensor, view: Tensor) -> None:
+        if view.data_ptr() == tensor.data_ptr():
+            return
+        view.copy_(as_real(tensor))
+        # What only the optimizer looks at may lie in the copy from now on.
+        if part == "optimizer_state" and placement_of(view) == placement_of(tensor):
+            tensor.data = view
+
+    def _fetch_gradient(self, gradient: Optional[Tensor], view: Tensor) -> None:
+        torch_gradients.fetch_gradient(gradient, view)
+
+    def _values_to_store(self, view: Tensor) -> Tensor:
+        return view
+
+    def _frozen_values(self) -> dict[str, Tensor]:
+        return self._frozen_parameters()
 
     def _for_new_run(self, mode: str) -> "TorchModel":
         """Called by plan_for(). Returns a copy, because a Trainer may be using this object."""
@@ -287,6 +307,6 @@ def _refuse_replicas() -> None:
     is_one_of_many = torch.distributed.is_available() and torch.distributed.is_initialized() and \
         torch.distributed.get_world_size() > 1
     if is_one_of_many:
-        raise Error("invalid_argument", "moshpit does not work inside a torch.distributed group "
-                                        "of several processes: run one peer per GPU, without "
-                                        "torchrun.")
+        raise Error("invalid_argument", "TorchModel does not work inside a torch.distributed group "
+                                        "of several processes: under torchrun, use "
+                                        "moshpit.Optimizer on every rank.")

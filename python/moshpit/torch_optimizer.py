@@ -14,6 +14,7 @@ from torch.optim import Optimizer
 
 from moshpit import Error
 from moshpit.layout import OPTIMIZER, Entry
+from moshpit.torch_optimizers import members_of, name_of
 from moshpit.torch_tensors import as_real, entry_for
 
 _SETTINGS_LIMIT = 200  # bytes, as in TrainedModel.optimizer_settings()
@@ -37,18 +38,19 @@ class WrappedOptimizer:
 
     def __init__(self, given: Optimizer, trained: dict[str, Tensor]) -> None:
         inner: Any = given
-        while any(_is_a(inner, name) for name in ("AcceleratedOptimizer", "LightningOptimizer")):
+        while any(is_a(inner, name) for name in ("AcceleratedOptimizer", "LightningOptimizer")):
             inner = inner.optimizer
         self.inner: Optimizer = inner
         self._given: Any = given
         self._own_step: Optional[Callable[[], object]] = None  # once replace_step() was called
         self._stateless: set[Tensor] = set()  # as all parameters are in plain SGD
         self._seen = {name: (one, placement_of(one)) for name, one in trained.items()}
-        closure = inspect.signature(type(inner).step).parameters.get("closure")
-        if closure is not None and closure.default is closure.empty:
-            raise Error("invalid_argument", f"{type(inner).__name__} evaluates the loss several "
-                                            "times per step, which peers cannot do together: use "
-                                            "an optimizer such as SGD, Adam or AdamW.")
+        for member in members_of(inner):
+            closure = inspect.signature(type(member).step).parameters.get("closure")
+            if closure is not None and closure.default is closure.empty:
+                raise Error("invalid_argument", f"{name_of(member)} evaluates the loss several "
+                                                "times per step, which peers cannot do together: "
+                                                "use an optimizer such as SGD, Adam or AdamW.")
         self._check_precision(trained)
 
     def parameters(self) -> list[Tensor]:
@@ -63,7 +65,7 @@ class WrappedOptimizer:
             if not sparse or "sparse" not in str(error).lower():
                 raise
             raise Error("invalid_argument", f"{sparse[0]} has a sparse gradient, which this "
-                                            f"{type(self.inner).__name__} cannot use: create the "
+                                            f"{name_of(self.inner)} cannot use: create the "
                                             "embedding with sparse=False, or use SparseAdam, or "
                                             "SGD or Adagrad without weight decay.") from error
 
@@ -143,7 +145,7 @@ class WrappedOptimizer:
         return text[:_SETTINGS_LIMIT - len(digest)] + digest
 
     def _is_stepped_through_accelerate(self) -> bool:
-        return self._own_step is None and _is_a(self._given, "AcceleratedOptimizer")
+        return self._own_step is None and is_a(self._given, "AcceleratedOptimizer")
 
     def _check_precision(self, trained: dict[str, Tensor]) -> None:
         halves = {one: name for name, one in trained.items() if one.dtype == torch.float16}
@@ -153,7 +155,7 @@ class WrappedOptimizer:
                 for parameter in filter(halves.__contains__, group["params"]):
                     raise Error("invalid_argument",
                                 f"{halves[parameter]} is float16, in which the eps of "
-                                f"{type(self.inner).__name__} rounds to zero and the weights "
+                                f"{name_of(self.inner)} rounds to zero and the weights "
                                 "become NaN: keep trainable weights in float32 and use "
                                 "torch.autocast, or use bfloat16.")
 
@@ -194,8 +196,9 @@ class WrappedOptimizer:
         options = [dict(group) for group in groups]
         for parameter in gradients:
             parameter.grad = None
+        sparse = needing_sparse_gradients(self.inner)
         for parameter in new:
-            is_sparse = needs_sparse_gradients(self.inner)
+            is_sparse = parameter in sparse
             parameter.grad = _sparse_zeros(parameter) if is_sparse else torch.zeros_like(parameter)
         for group in groups:
             group["weight_decay"] = 0
@@ -203,7 +206,7 @@ class WrappedOptimizer:
             (self._own_step or self.inner.step)()
         except (RuntimeError, ValueError) as error:
             first = next(iter(new.values()))
-            raise Error("invalid_argument", f"{type(self.inner).__name__} cannot step {first} or "
+            raise Error("invalid_argument", f"{name_of(self.inner)} cannot step {first} or "
                                             f"one of the parameters after it ({error}): use "
                                             "another optimizer, or float32 weights.") from error
         finally:
@@ -222,14 +225,16 @@ class WrappedOptimizer:
                     raise self._cannot_average("starts with non-zero", name, key)
 
     def _cannot_average(self, what: str, name: str, key: str) -> Error:
-        return Error("invalid_argument", f"{type(self.inner).__name__} {what} optimizer state "
+        return Error("invalid_argument", f"{name_of(self.inner)} {what} optimizer state "
                                          f"({key} of {name}), which peers cannot average: use an "
                                          "optimizer such as SGD, Adam or AdamW, or pass "
                                          "average_moments=False.")
 
 
-def needs_sparse_gradients(optimizer: Optimizer) -> bool:
-    return isinstance(optimizer, torch.optim.SparseAdam)
+def needing_sparse_gradients(optimizer: Optimizer) -> set[Tensor]:
+    return {parameter for member in members_of(optimizer)
+            if isinstance(member, torch.optim.SparseAdam)
+            for group in member.param_groups for parameter in group["params"]}
 
 
 def _sparse_zeros(parameter: Tensor) -> Tensor:
@@ -241,7 +246,7 @@ def _sparse_zeros(parameter: Tensor) -> Tensor:
     return gradient
 
 
-def _is_a(value: object, class_name: str) -> bool:
+def is_a(value: object, class_name: str) -> bool:
     return any(kind.__name__ == class_name for kind in type(value).__mro__)
 
 

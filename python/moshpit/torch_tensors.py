@@ -10,6 +10,7 @@ from torch.nn import Module, UninitializedBuffer, UninitializedParameter
 
 from moshpit import Error
 from moshpit.layout import Entry
+from moshpit.torch_shards import sharded_like
 
 # torch.compile and activation checkpointing add these, and need not be used on every peer.
 _WRAPPERS = ("_orig_mod", "_checkpoint_wrapped_module")
@@ -75,6 +76,7 @@ def assign(tensor: Tensor, values: Tensor) -> None:
     """Overwrites a tensor with values of the shape of as_real(tensor)."""
     if tensor.is_complex():
         values = torch.complex(values[..., 0], values[..., 1])
+    values = sharded_like(tensor, values)
     is_expanded = any(step == 0 and size > 1 for step, size in zip(tensor.stride(), tensor.shape))
     if is_expanded:
         tensor.data = values.to(tensor.device, tensor.dtype, copy=True)
@@ -104,6 +106,11 @@ def dtype_named(name: str) -> torch.dtype:
         raise Error("incompatible", f"The run has a tensor of dtype {name}, which this version of "
                                     "PyTorch lacks: install the version of the run's first peer.")
     return dtype
+
+
+def is_on_host(tensor: Tensor) -> bool:
+    """Returns whether its values can be read without waiting for a device."""
+    return tensor.device.type == "cpu"
 
 
 def is_dense(tensor: Tensor) -> bool:

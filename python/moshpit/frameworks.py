@@ -1,0 +1,36 @@
+"""attach(): one line that makes a framework's Trainer take part in a run."""
+
+from typing import TYPE_CHECKING, Any, Optional, Protocol
+
+from moshpit import Error
+
+if TYPE_CHECKING:
+    from moshpit.optimizer import Optimizer
+
+
+class Attached(Protocol):
+    optimizer: Optional["Optimizer"]
+
+
+def attach(trainer: object, **options: Any) -> Attached:
+    """Call this before train() of a transformers.Trainer, or fit() of a Lightning Trainer.
+
+    When training begins, the trainer's own optimizer is wrapped in a moshpit.Optimizer with the
+    trainer's steps, batch size, scheduler and gradient clipping. Its DataLoader is shuffled
+    differently on each machine, and repeated until the run is over. Give the length in steps
+    (max_steps) if machines have different data sets, batch sizes or numbers of devices.
+
+    The options are those of Optimizer, such as run, mode and min_peers. The attribute `optimizer`
+    of the result is that Optimizer, once training has begun.
+    """
+    packages = {kind.__module__.partition(".trainer")[0] for kind in type(trainer).__mro__
+                if kind.__name__ == "Trainer"}
+    if "transformers" in packages:
+        from moshpit.for_transformers import TransformersRun
+        return TransformersRun(trainer, options)
+    for package in sorted(packages & {"lightning.pytorch", "pytorch_lightning"}):
+        from moshpit.for_lightning import attach_to
+        return attach_to(trainer, package, options)
+    raise Error("invalid_argument", "attach() takes a Trainer of Transformers or Lightning, not a "
+                                    f"{type(trainer).__name__}. In your own loop, and with "
+                                    "Accelerate, use moshpit.Optimizer.")

@@ -1,0 +1,168 @@
+"""Membership: the Peer, the Trainer and the folder of an Optimizer. Only rank 0 has one."""
+
+import math
+import sys
+import time
+import weakref
+from typing import Any, Optional
+
+from moshpit import Error, log
+from moshpit._moshpit import Checkpoint, Peer, StepReport, Trainer
+from moshpit.log import logger
+from moshpit.monitor import Monitor
+from moshpit.relay import Relay
+from moshpit.run_settings import RunSettings, steps_per_period
+from moshpit.shared_folder import SharedFolder
+from moshpit.torch_batches import BatchWatch
+from moshpit.torch_ranks import Ranks
+from moshpit.torch_stepped_model import SteppedModel
+
+
+class Membership:
+    peer: Peer
+    trainer: Trainer
+
+    def __init__(self, settings: RunSettings, model: SteppedModel, ranks: Ranks,
+                 checkpoint_every: float) -> None:
+        self.is_complete = False  # this peer has the model that the run ended with
+        self._settings = settings
+        self._checkpoint_every = checkpoint_every
+        me = weakref.proxy(self)  # the garbage collector cannot see through a Trainer
+        self._relay: Any = Relay(model, ranks, lambda: me.steps_done(), lambda: me.interrupt())
+        self._folder: Optional[SharedFolder] = None
+        self._monitor: Optional[Monitor] = None
+        self._steps_of_whole_periods = settings.steps
+        self._loss: Optional[float] = None
+        self._digest = 0  # until another peer turns out to have it too
+        self._began = time.monotonic()
+        self._waited = 0.0
+
+    def start(self, timeout: float) -> None:
+        """Starts, joins or resumes the run, whichever is due."""
+        checkpoint = self._open_peer()
+        plan = self.peer.plan
+        self._settings.check(plan)
+        period = steps_per_period(plan)
+        self._steps_of_whole_periods = math.ceil(self._settings.steps / period) * period
+        if self.peer.started_the_run:
+            print(f"moshpit: to join or watch this run, set MOSHPIT_INVITE={self.peer.invite()}",
+                  file=sys.stderr, flush=True)
+        self._monitor = Monitor(self.peer)
+        self.trainer = Trainer(self.peer, self._relay, checkpoint, timeout)
+        self._monitor.is_starting, self._monitor.waits_since = False, None
+        self._monitor.look_up_members()
+        if self.trainer.has_state():
+            logger.info("Training from step %d of %d in %s mode, as peer %s.", self.steps_done(),
+                        self._settings.steps, plan.mode, self.peer.id[:8])
+        self._began = time.monotonic()
+
+    def steps_done(self) -> int:
+        """Returns the run's position in optimizer steps. The last period may be a short one."""
+        done = round(self.trainer.progress() * self._steps_of_whole_periods)
+        return self._settings.steps if self.is_complete else min(done, self._settings.steps)
+
+    def step(self, samples: float, watch: BatchWatch) -> None:
+        assert self._monitor is not None
+        if (loss := watch.take_loss(may_wait=False)) is not None:
+            self._loss = loss
+        began = self._monitor.waits_since = time.monotonic()
+        self._relay.computing = 0.0
+        reports = self.trainer.after_batch(samples, self._loss or 0.0)
+        self._waited += time.monotonic() - began - self._relay.computing
+        self._monitor.waits_since = None
+        self._note(reports)
+        # Applying an average has synchronized the device anyway.
+        if (loss := watch.take_loss(may_wait=bool(reports))) is not None:
+            self._loss = loss
+        if digest := watch.take_digest(may_wait=bool(reports)):
+            self._digest = digest
+            self.peer.publish_data_digest(digest)
+        self._warn_of_same_batches()
+        if self._folder:
+            self._folder.keep(self.trainer, self._checkpoint_every)
+
+    def finish_if_due(self) -> None:
+        """Makes the run's last averaging steps, after which all peers hold the same model."""
+        assert self._monitor is not None
+        if self.steps_done() < self._settings.steps and not self.trainer.finished():
+            return
+        self._monitor.waits_since = time.monotonic()
+        while not self.trainer.finished():
+            self._note(self.trainer.end_period())
+        self._monitor.look_up_members()
+        self._warn_of_same_batches()
+        if self._folder:
+            self._folder.finish(self.trainer)
+        else:
+            self.trainer.finish()
+        self._monitor.stop()
+        self.is_complete = True
+        logger.info("The run is complete after %d steps.", self._settings.steps)
+
+    def interrupt(self) -> None:
+        """Leaves at once, which ends every wait of the Trainer. Any thread."""
+        if hasattr(self, "peer"):
+            self.peer.leave()
+
+    def leave(self, save: bool) -> None:
+        is_unfinished = hasattr(self, "trainer") and not self.is_complete
+        try:
+            if is_unfinished and save:
+                self.trainer.wait_for_step()
+                logger.info("Leaving the run at step %d of %d.", self.steps_done(),
+                            self._settings.steps)
+            if self._folder:
+                self._folder.leave(self.trainer if is_unfinished and save else None)
+        finally:
+            if self._monitor:
+                self._monitor.stop()
+            self.interrupt()
+
+    def metrics(self) -> dict[str, float]:
+        assert self._monitor is not None
+        snapshot = self.peer.snapshot()
+        losses = self._monitor.losses() + ([] if self._loss is None else [self._loss])
+        return {
+            "step": self.steps_done(),
+            "peers": self._monitor.peers(),
+            "loss": sum(losses) / len(losses) if losses else math.nan,
+            "bytes_sent": snapshot.bytes_sent,
+            "bytes_received": snapshot.bytes_received,
+            "waiting_fraction": self._waited / (time.monotonic() - self._began),
+            "failed_rounds": self._monitor.failed_rounds,
+            "dropped": self.trainer.dropped(),
+        }
+
+    def _open_peer(self) -> Optional[Checkpoint]:
+        settings = self._settings
+        options = settings.peer_options
+        if settings.invite:
+            logger.info("Joining the run of the invite.")
+            self.peer = Peer.join_run(settings.invite, settings.model_name, **options)
+            return None
+        plan = settings.new_plan(self._relay)
+        if settings.folder:
+            self._folder = SharedFolder(settings.folder)
+            self.peer, checkpoint = self._folder.take_part(plan, **options)
+            return checkpoint
+        if options.get("outbound_only"):
+            raise Error("invalid_argument", "A peer with outbound_only=True cannot start a run, "
+                                            "because nobody could join: pass an invite as `run`, "
+                                            "or set MOSHPIT_INVITE.")
+        if "advertise" not in options:
+            options = {"listen": "0.0.0.0:0", **options}
+        self.peer = Peer.start_run(plan, **options)
+        return None
+
+    def _note(self, reports: list[StepReport]) -> None:
+        assert self._monitor is not None
+        for report in reports:
+            self._monitor.note(report)
+
+    def _warn_of_same_batches(self) -> None:
+        assert self._monitor is not None
+        if twin := self._monitor.peer_with_digest(self._digest):
+            self._digest = 0
+            log.warn(f"Peer {twin[:8]} began with the same batches as this one, so the two repeat "
+                     "each other's work. Use DataLoader(sampler=optimizer.sampler(data)), or seed "
+                     "the data with optimizer.seed.")

@@ -1,0 +1,154 @@
+"""Monitor: logs what happens around a peer, from a thread, because the Trainer may be blocking."""
+
+import math
+import threading
+import time
+import weakref
+from typing import Optional
+
+from moshpit._moshpit import DownloadProgress, MemberStatus, Peer, StepReport
+from moshpit.log import logger
+
+_TICK = 0.5  # seconds
+_LOOKUP_PER_PEER = 0.25  # seconds between two lookups of the members, for each of them
+_QUIET = 5.0  # seconds of waiting that are not worth a line
+_REPEAT = 30.0  # seconds between two lines about the same wait
+_ALONE_REPEAT = 300.0
+_ALONE_AFTER = 2  # averaging steps; one step alone happens on a grid with holes
+
+
+class Monitor:
+    def __init__(self, peer: Peer) -> None:
+        self.failed_rounds = 0
+        self.waits_since: Optional[float] = time.monotonic()  # set while inside the Trainer
+        self.is_starting = True
+        self._peer = weakref.ref(peer)  # a script that drops its optimizer leaves the run
+        self._id = peer.id
+        self._min_peers = peer.plan.min_peers
+        self._lock = threading.Lock()
+        self._others: dict[str, Optional[MemberStatus]] = {}
+        self._lost_at: dict[str, int] = {}  # their records outlive them
+        self._digests: dict[int, str] = {}
+        self._steps_alone = 0
+        self._said_at: dict[str, float] = {}
+        self._stopped = threading.Event()
+        self._thread = threading.Thread(target=self._watch, name="moshpit-monitor", daemon=True)
+        self._thread.start()
+
+    def stop(self) -> None:
+        self._stopped.set()
+
+    def peers(self) -> int:
+        return len(self._others) + 1
+
+    def losses(self) -> list[float]:
+        """Returns the latest loss of each other peer that reports one."""
+        with self._lock:
+            return [one.loss for one in self._others.values()
+                    if one and one.loss != 0 and math.isfinite(one.loss)]
+
+    def peer_with_digest(self, digest: int) -> Optional[str]:
+        return self._digests.get(digest)
+
+    def note(self, report: StepReport) -> None:
+        """Takes the report of an averaging step, which knows more than the members' records."""
+        rounds = report.rounds
+        with self._lock:
+            for one in rounds:
+                self.failed_rounds += one.outcome == "failed"
+                lost = {peer.peer: peer.sentence for peer in one.lost}
+                for peer in set(one.members) - lost.keys():
+                    self._add(peer, self._others.get(peer))
+                for peer, reason in lost.items():
+                    self._lost_at[peer] = report.step
+                    self._others.pop(peer, None)
+                    logger.info("Lost a peer, %s: %s", self._count(), reason)
+        is_alone = all(one.outcome != "averaged" for one in rounds)
+        self._steps_alone = self._steps_alone + 1 if is_alone else 0
+        if self._steps_alone >= _ALONE_AFTER and self._is_due("alone", _ALONE_REPEAT):
+            logger.warning("This machine is training alone: %s", self._why_alone())
+
+    def look_up_members(self) -> None:
+        peer = self._peer()
+        members = {one.id: one for one in peer.members()} if peer else {}
+        if self._id not in members:  # the lookup failed, or this peer has published nothing yet
+            return
+        with self._lock:
+            for member in members.values():
+                if member.data_digest and member.id != self._id:
+                    self._digests[member.data_digest] = member.id
+                if member.step > self._lost_at.get(member.id, -1):
+                    self._add(member.id, member)
+            for gone in [one for one, status in self._others.items()
+                         if status and one not in members]:
+                del self._others[gone]
+                logger.info("Peer %s left, %s.", gone[:8], self._count())
+
+    def _add(self, peer: str, status: Optional[MemberStatus]) -> None:
+        if peer == self._id:
+            return
+        is_new = peer not in self._others
+        self._others[peer] = status
+        self._lost_at.pop(peer, None)
+        if is_new:
+            self._said_at.pop("alone", None)
+            self._steps_alone = 0
+            logger.info("Peer %s joined, %s.", peer[:8], self._count())
+
+    def _count(self) -> str:
+        return f"{self.peers()} in the run now"
+
+    def _why_alone(self) -> str:
+        peer = self._peer()
+        if not self._others or peer is None:
+            return "no other peer is in the run. Others can join at any time."
+        return peer.snapshot().advice or (
+            "other peers are in the run, but did not average with it. They may be busy or gone, "
+            "or all behind NAT: one machine of each group needs an open port.")
+
+    def _watch(self) -> None:
+        while not self._stopped.wait(_TICK) and self._tick():
+            pass
+
+    def _tick(self) -> bool:
+        peer = self._peer()
+        if peer is None or peer.has_left():
+            return False
+        if self._is_due("lookup", _LOOKUP_PER_PEER * self.peers()):
+            self.look_up_members()
+        since = self.waits_since
+        if since is not None:
+            self._tell_of_wait(peer, time.monotonic() - since)
+        return True
+
+    def _tell_of_wait(self, peer: Peer, seconds: float) -> None:
+        snapshot = peer.snapshot()
+        download = snapshot.download
+        if download and 0 < download.bytes < download.bytes_total:
+            if self._is_due("download", _QUIET):
+                logger.info("%s", _download_text(download))
+        elif self.is_starting and snapshot.step == 0 and self.peers() < self._min_peers:
+            if self._is_due("min_peers", _REPEAT):
+                logger.info("Waiting for more peers: %d of min_peers=%d are here.", self.peers(),
+                            self._min_peers)
+        elif seconds >= _QUIET and self._is_due("wait", _REPEAT):
+            if self.is_starting:
+                reason = "a peer that has the model"
+            elif snapshot.waiting_for.startswith("training locally"):  # no round is in progress
+                reason = "the other peers to reach the end of the run"
+            else:
+                reason = f"an averaging step ({snapshot.waiting_for})"
+            logger.info("Waiting for %s, %.0f s so far.", reason, seconds)
+
+    def _is_due(self, topic: str, interval: float) -> bool:
+        now = time.monotonic()
+        if now - self._said_at.get(topic, -math.inf) < interval:
+            return False
+        self._said_at[topic] = now
+        return True
+
+
+def _download_text(download: DownloadProgress) -> str:
+    eta = "unknown" if download.remaining is None else f"{download.remaining:.0f} s"
+    return (f"Downloading the model: {download.bytes / 1e6:.1f} of "
+            f"{download.bytes_total / 1e6:.1f} MB, ETA {eta}.")

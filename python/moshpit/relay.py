@@ -1,0 +1,59 @@
+"""Relay: the model as the Trainer of an Optimizer sees it. It passes each call on to all ranks."""
+
+import time
+import types
+from typing import Any, Callable
+
+from moshpit._moshpit import RunPlan
+from moshpit.torch_ranks import Ranks
+from moshpit.torch_stepped_model import SteppedModel
+
+
+class Relay:
+    def __init__(self, model: SteppedModel, ranks: Ranks, current_step: Callable[[], int],
+                 leave: Callable[[], None]) -> None:
+        """current_step() includes the step that the Trainer is asking for."""
+        self.computing = 0.0  # seconds in the optimizer, which are no waiting
+        self._model = model
+        self._ranks = ranks
+        self._current_step = current_step
+        self._leave = leave
+
+    def __getattr__(self, name: str) -> Any:
+        """The arrays and attributes, which only rank 0 needs."""
+        return getattr(self._model, name)
+
+    def optimizer_step(self) -> None:
+        self._compute("step_after", self._current_step() - 1)
+
+    def gradients_are_finite(self) -> Any:
+        return self._compute("gradients_are_finite")
+
+    def fetch(self, part: str) -> None:
+        self._call("fetch", part)
+
+    def store(self, part: str) -> None:
+        self._call("store", part)
+
+    def _for_new_run(self, mode: str) -> Any:
+        return self._call("_for_new_run", mode)
+
+    def _fit_to_run(self, plan: RunPlan) -> None:
+        fields = {name: getattr(plan, name) for name, member in vars(RunPlan).items()
+                  if isinstance(member, property)}
+        self._call("_fit_to_run", types.SimpleNamespace(**fields))  # a RunPlan cannot be pickled
+
+    def _compute(self, method: str, *arguments: object) -> Any:
+        began = time.monotonic()
+        result = self._call(method, *arguments)
+        self.computing += time.monotonic() - began
+        return result
+
+    def _call(self, method: str, *arguments: object) -> Any:
+        try:
+            self._ranks.announce(method, *arguments)
+            return getattr(self._model, method)(*arguments)
+        except BaseException:
+            # The Trainer carries on to the end of its call, and would send half-gathered values.
+            self._leave()
+            raise

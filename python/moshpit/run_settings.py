@@ -1,0 +1,108 @@
+"""RunSettings: checks the arguments of an Optimizer, and turns them into a plan and a peer."""
+
+import math
+import numbers
+import os
+import re
+from typing import Any, Optional, Union
+
+from moshpit import Error, log
+from moshpit._moshpit import PeerOptions, RunPlan, plan_for, steps_for
+
+RunArgument = Union[str, "os.PathLike[str]", None]
+
+_INVITE = re.compile(r"moshpit\d+:")
+_ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
+
+
+class RunSettings:
+    def __init__(self, run: RunArgument, steps: object, keywords: dict[str, Any]) -> None:
+        self.steps = whole_number("steps", steps)
+        self.invite, self.folder = _invite_or_folder(run)
+        self.peer_options = {key: value for key, value in keywords.items()
+                             if _is_field(PeerOptions, key)}
+        self._fields = {key: value for key, value in keywords.items() if _is_field(RunPlan, key)}
+        for key in sorted(keywords.keys() - self.peer_options.keys() - self._fields.keys()):
+            raise TypeError(f"Optimizer() got an unknown argument '{key}': help(moshpit.Optimizer) "
+                            "lists its own, help(moshpit.RunPlan) the plan's fields and "
+                            "help(moshpit.Peer.start_run) the peer's options.")
+        self._given = RunPlan(**self._fields)
+        self.model_name = self._given.model
+
+    def new_plan(self, model: Any) -> RunPlan:
+        fields = dict(self._fields)
+        plan = plan_for(model, fields.pop("mode", "moshpit-sgd"), **fields)
+        if "overlap" not in fields:  # or a period would grow while its average is late
+            plan.overlap = min(plan.overlap, plan.period)
+        plan.steps = steps_for(plan, self.steps)
+        return plan
+
+    def check(self, plan: RunPlan) -> None:
+        """Compares the arguments with the plan of the run, which its first peer has chosen."""
+        if plan.mode != self._fields.get("mode", plan.mode):
+            raise Error("incompatible", f"The run has mode='{plan.mode}', but this script has "
+                                        f"mode='{self._given.mode}': {self._how_to_agree()}")
+        if plan.steps != steps_for(plan, self.steps):
+            raise Error("incompatible", f"The run has {_length_of(plan)}, but this script has "
+                                        f"steps={self.steps}: {self._how_to_agree()}")
+        if differing := [key for key in self._fields
+                         if getattr(plan, key) != getattr(self._given, key)]:
+            theirs = ", ".join(f"{key}={getattr(plan, key)!r}" for key in differing)
+            log.warn(f"The run keeps its own {theirs}, which this script sets differently: "
+                     f"{self._how_to_agree()}")
+        if plan.period_time and plan.mode != "collective":
+            log.logger.warning("With period_time, steps=%d counts periods of %g s, and so does "
+                               "the scheduler.", self.steps, plan.period_time)
+
+    def _how_to_agree(self) -> str:
+        new_run = "use a new folder" if self.folder else "leave out the invite"
+        return f"use the same arguments on all machines, or {new_run} to start another run."
+
+
+def steps_per_period(plan: RunPlan) -> int:
+    return 1 if plan.mode == "collective" or plan.period_time else plan.period
+
+
+def whole_number(name: str, value: object) -> int:
+    number = positive_number(name, value)
+    if number != int(number):
+        raise Error("invalid_argument", f"`{name}` must be a whole number, not {value!r}.")
+    return int(number)
+
+
+def positive_number(name: str, value: object) -> float:
+    if not isinstance(value, numbers.Real) or not 0 < float(value) < math.inf:
+        raise Error("invalid_argument", f"`{name}` must be a positive number, not {value!r}.")
+    return float(value)
+
+
+def _is_field(kind: type, name: str) -> bool:
+    return isinstance(getattr(kind, name, None), property)
+
+
+def _length_of(plan: RunPlan) -> str:
+    if plan.steps == 0:
+        return "no end"
+    periods = plan.steps - 1
+    if plan.mode != "moshpit-sgd":
+        periods -= periods // plan.state_every
+    period = steps_per_period(plan)
+    return f"{'up to ' if period > 1 else ''}{periods * period} steps"
+
+
+def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
+    if run is None or run == "":
+        return _cleaned(os.environ.get("MOSHPIT_INVITE", "")) or None, None
+    text = os.fspath(run)
+    if _INVITE.search(text):  # also a damaged one: a password must not become a folder's name
+        return _cleaned(text), None
+    if _ADDRESS.match(text):
+        raise Error("invalid_argument", f"run='{text}' is neither an invite nor a folder: pass the "
+                                        "invite that the first machine printed (moshpit1:...), or "
+                                        "a folder that all machines have mounted.")
+    return None, text
+
+
+def _cleaned(invite: str) -> str:
+    """Pasting adds quotes and line breaks, which no invite contains."""
+    return re.sub(r"""[\s"']""", "", invite)

@@ -1,0 +1,170 @@
+"""The batches of one peer: a sampler that differs between peers, and a watch on what they feed."""
+
+import hashlib
+import inspect
+import math
+from collections.abc import Iterator, Mapping, Sized
+from typing import Any, Optional
+
+import torch
+from torch import Tensor
+from torch.nn import Module
+from torch.utils.data import Sampler
+
+from moshpit import Error
+from moshpit.torch_tensors import bytes_of, is_dense, is_on_host
+
+_BATCHES_HASHED = 2
+_VALUES_HASHED = 4096  # of each tensor
+_LOSSES_KEPT = 64  # on the device, between two averaging steps
+
+
+class PeerSampler(Sampler[int]):
+    """Shuffles anew for each epoch, and deals the indices out to the ranks in equal numbers."""
+
+    def __init__(self, data: Sized, seed: int, rank: int, ranks: int) -> None:
+        if not isinstance(data, Sized):
+            raise Error("invalid_argument", "sampler() needs a data set with a length. Shuffle a "
+                                            "stream yourself, with optimizer.seed.")
+        self._data, self._seed, self._rank, self._ranks = data, seed, rank, ranks
+        self._epoch = 0
+
+    def __len__(self) -> int:
+        return math.ceil(len(self._data) / self._ranks)
+
+    def __iter__(self) -> Iterator[int]:
+        generator = torch.Generator(device="cpu").manual_seed(self._seed + self._epoch)
+        self._epoch += 1
+        order = torch.randperm(len(self._data), generator=generator, device="cpu")
+        own = torch.arange(len(self), device="cpu") * self._ranks + self._rank
+        for piece in own.split(65536) if len(order) else ():
+            yield from order[piece % len(order)].tolist()
+
+    def set_epoch(self, epoch: int) -> None:
+        """Optional: each pass takes the next epoch by itself."""
+        self._epoch = epoch
+
+
+def reseed(source: Any, seed: int) -> None:
+    """Changes the order of a loader that a framework has seeded alike on all machines."""
+    if isinstance(source, (Mapping, tuple, list)):  # several loaders, or a list of indices
+        parts = source.values() if isinstance(source, Mapping) else source
+        parts = [part for part in parts if hasattr(part, "sampler")]
+    else:
+        parts = [getattr(source, name, None) for name in ("sampler", "batch_sampler")]
+    for part in parts:
+        if part is not None:
+            reseed(part, seed)
+    if not isinstance(source, Sampler):
+        return
+    own = vars(source)
+    if "initial_seed" in own:  # Accelerate's
+        own["initial_seed"] = seed
+    elif "seed" in own:  # as in DistributedSampler
+        own["seed"] = seed
+    elif "generator" in own:
+        own["generator"] = (own["generator"] or torch.Generator()).manual_seed(seed)
+
+
+class BatchWatch:
+    """Sees the model's inputs and loss through a forward hook, and leaves them on their device."""
+
+    def __init__(self, module: Module) -> None:
+        self._latest = _LatestCall()
+        self._handle: Any = None
+        if not isinstance(module, torch.jit.ScriptModule):  # which takes no hooks
+            known = inspect.signature(Module.register_forward_hook).parameters
+            options = {"with_kwargs": True} if "with_kwargs" in known else {}
+            self._handle = module.register_forward_hook(self._latest, **options)
+        self._first_batches: Optional[list[list[Tensor]]] = []
+        self._losses: list[Tensor] = []
+        self._told: object = None
+
+    def saw(self, batch: object) -> None:
+        """For a model whose forward() is not called through the hook."""
+        self._latest.inputs = batch
+
+    def saw_loss(self, loss: object) -> None:
+        """This step's loss, which counts before what the closure or the model returns."""
+        self._told = loss
+
+    def end_step(self, returned: object) -> None:
+        inputs, found = self._latest.take()
+        loss = next((one for one in (self._told, returned, found)
+                     if isinstance(one, (Tensor, int, float))), None)
+        self._told = None
+        if loss is not None:
+            value = loss.detach() if isinstance(loss, Tensor) else torch.tensor(loss, device="cpu")
+            self._losses = [*self._losses[1 - _LOSSES_KEPT:], value]
+        if self._first_batches is not None and len(self._first_batches) < _BATCHES_HASHED:
+            self._first_batches.append([_sample_of(one) for one in _tensors_in(inputs)])
+
+    def take_loss(self, may_wait: bool) -> Optional[float]:
+        """Returns the mean of the losses since it last returned one."""
+        if not self._losses or not (may_wait or all(map(is_on_host, self._losses))):
+            return None
+        losses, self._losses = self._losses, []
+        return sum(float(one.float().mean()) for one in losses) / len(losses)
+
+    def take_digest(self, may_wait: bool) -> int:
+        """Returns a hash of the first batches once, and otherwise 0."""
+        if self._first_batches is None or len(self._first_batches) < _BATCHES_HASHED:
+            return 0
+        samples = [sample for batch in self._first_batches for sample in batch]
+        if not (may_wait or all(map(is_on_host, samples))):
+            return 0
+        self._first_batches = None
+        data = b"".join(bytes_of(sample).numpy().tobytes() for sample in samples)
+        return int.from_bytes(hashlib.sha256(data).digest()[:8], "little") if data else 0
+
+    def close(self) -> None:
+        if self._handle is not None:
+            self._handle.remove()
+        self._latest.take()
+
+
+class _LatestCall:
+    """The hook. It only stores references, which torch.compile can trace without a graph break."""
+
+    def __init__(self) -> None:
+        self.inputs: object = None
+        self.loss: Optional[Tensor] = None
+
+    def __call__(self, _module: Module, *inputs_and_output: Any) -> None:
+        if torch.is_grad_enabled():
+            self.inputs = inputs_and_output[:-1]
+            self.loss = _loss_in(inputs_and_output[-1])
+
+    def __reduce__(self) -> tuple[type, tuple[()]]:
+        """A copy of the model, such as one for EMA, gets a hook that nobody reads."""
+        return _LatestCall, ()
+
+    def take(self) -> tuple[object, Optional[Tensor]]:
+        taken = self.inputs, self.loss
+        self.inputs = self.loss = None
+        return taken
+
+
+def _loss_in(output: Any) -> Optional[Tensor]:
+    """Finds the loss in `loss`, `{"loss": loss}` and `(logits, loss)`."""
+    if isinstance(output, dict):
+        output = output["loss"] if "loss" in output else None
+    candidates = output if isinstance(output, (tuple, list)) else [output]
+    scalars = [one for one in candidates
+               if isinstance(one, Tensor) and one.dim() == 0 and one.is_floating_point()]
+    return scalars[0].detach() if len(scalars) == 1 else None
+
+
+def _tensors_in(value: object) -> Iterator[Tensor]:
+    if isinstance(value, Tensor):
+        if is_dense(value) and not value.is_nested:
+            yield value
+    elif isinstance(value, (Mapping, tuple, list)):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from _tensors_in(item)
+
+
+def _sample_of(tensor: Tensor) -> Tensor:
+    """An odd stride, so that it does not only hit the padding or the corners of images."""
+    flat = tensor.detach().flatten()
+    return flat[::flat.numel() // _VALUES_HASHED | 1].clone()

@@ -1,0 +1,98 @@
+"""Small models, loops and processes for the tests of moshpit.Optimizer."""
+
+import multiprocessing
+import os
+import pathlib
+import tempfile
+import traceback
+
+import moshpit
+import torch
+from averaging_test import Test
+
+BATCH = 6
+TIMEOUT = 180
+MODES = {"moshpit-sgd": {"period": 4}, "outer": {"period": 4},
+         "collective": {"target_batch": BATCH}}
+
+torch.set_num_threads(1)
+os.environ.pop("MOSHPIT_INVITE", None)
+forking = multiprocessing.get_context("fork")  # saves importing PyTorch again
+
+
+def small_model():
+    torch.manual_seed(0)
+    return torch.nn.Sequential(torch.nn.Linear(4, 7), torch.nn.Tanh(), torch.nn.Linear(7, 1))
+
+
+def batch_of(*key):
+    return torch.randn(BATCH, 4, generator=torch.Generator().manual_seed(hash(key) % 2**31))
+
+
+def loss_of(model, x):
+    return (model(x).squeeze(1) - 5 * x[:, 0].sin()).square().mean()
+
+
+def step(model, optimizer, x):
+    optimizer.zero_grad()
+    loss = loss_of(model, x)
+    loss.backward()
+    optimizer.step(loss=loss)
+
+
+def wrap(model, inner=None, mode="moshpit-sgd", **options):
+    inner = inner or torch.optim.AdamW(model.parameters(), lr=0.01)
+    options = {"steps": 10, "batch_size": BATCH, "listen": "127.0.0.1:0", **MODES[mode], **options}
+    return moshpit.Optimizer(model, inner, mode=mode, **options)
+
+
+def weights(model):
+    return torch.cat([parameter.detach().flatten() for parameter in model.parameters()])
+
+
+class Process:
+    """Runs a function in a forked process. Its result must be plain data."""
+
+    def __init__(self, function, *arguments):
+        self._results, sender = forking.Pipe(duplex=False)
+        self.process = forking.Process(target=self._main, args=(sender, function, arguments))
+        self.process.start()
+        sender.close()
+
+    @staticmethod
+    def _main(sender, function, arguments):
+        try:
+            sender.send((True, function(*arguments)))
+        except Exception:
+            sender.send((False, traceback.format_exc()))
+
+    def result(self):
+        assert self._results.poll(TIMEOUT), "the process does not end"
+        has_returned, value = self._results.recv()
+        assert has_returned, value
+        return value
+
+    def exit_code(self):
+        self.process.join(TIMEOUT)
+        return self.process.exitcode
+
+
+class OptimizerRuns(Test):
+    def folder(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        return pathlib.Path(folder.name)
+
+    def wrap(self, *arguments, **options):
+        optimizer = wrap(*arguments, **options)
+        self.addCleanup(optimizer.close)
+        return optimizer
+
+    def fork(self, function, *arguments):
+        process = Process(function, *arguments)
+        self.addCleanup(process.process.kill)
+        return process
+
+    def assert_close(self, ours, theirs, tolerance=1e-6):
+        torch.testing.assert_close(torch.as_tensor(ours), torch.as_tensor(theirs), rtol=0,
+                                   atol=tolerance)
