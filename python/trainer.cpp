@@ -126,14 +126,17 @@ class PythonModel {
 // As of the program's runs.
 constexpr std::uint32_t usual_largest_group = 16;
 
-// Those who begin a run together (RunPlan::members_to_begin).
+// Those who begin a run together (RunPlan::members_to_begin). A peer that is still downloading the
+// state does not count: the others would train without it.
 void await_members(const Peer& peer) {
   const std::size_t awaited = peer.plan().members_to_begin;
   const auto trains = [](const MemberStatus& member) { return member.local_steps > 0; };
+  const auto is_ready = [](const MemberStatus& member) { return member.state_digest != 0; };
   const auto all_are_there = [&] {
     const Unlocked others_run;
     const auto members = peer.members();
-    return members.size() >= awaited || std::ranges::any_of(members, trains);
+    return std::cmp_greater_equal(std::ranges::count_if(members, is_ready), awaited) ||
+           std::ranges::any_of(members, trains);
   };
   const auto pause = py::module_::import("time").attr("sleep");  // hears Ctrl+C
   while (awaited > 1 && peer.newest_step() == 0 && !peer.has_left() && !all_are_there()) {

@@ -133,7 +133,7 @@ class Monitor:
                             self._min_peers)
         elif seconds >= _QUIET and self._is_due("wait", _REPEAT):
             if self.is_starting:
-                reason = "a peer that has the model"
+                reason = "the run's model to reach all peers that start now"
             elif snapshot.waiting_for.startswith("training locally"):  # no round is in progress
                 reason = "the other peers to reach the end of the run"
             else:

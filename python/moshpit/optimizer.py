@@ -108,9 +108,9 @@ class Optimizer(Optimizers):
             self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
         self._ranks = Ranks()
         stepping = SteppedOptions(self._schedule, max_grad_norm, average_moments, also_average)
-        self._model = (SteppedModel(_unwrapped(model), self.inner, stepping)
-                       if self._ranks.count == 1 else
-                       RankedModel(_unwrapped(model), self.inner, stepping, self._ranks))
+        self._model = (RankedModel(_unwrapped(model), self.inner, stepping, self._ranks)
+                       if self._ranks.is_distributed else
+                       SteppedModel(_unwrapped(model), self.inner, stepping))
         self._membership = Membership(settings, self._model, self._ranks,
                                       positive_number("checkpoint_every", checkpoint_every))
         self._status = _Status()

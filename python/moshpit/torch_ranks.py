@@ -29,9 +29,9 @@ class Ranks:
     """Without torch.distributed there is one rank, and nothing is sent."""
 
     def __init__(self) -> None:
-        is_distributed = dist.is_available() and dist.is_initialized()
-        self.count: int = dist.get_world_size() if is_distributed else 1
-        self.index: int = dist.get_rank() if is_distributed else 0
+        self.is_distributed: bool = dist.is_available() and dist.is_initialized()
+        self.count: int = dist.get_world_size() if self.is_distributed else 1
+        self.index: int = dist.get_rank() if self.is_distributed else 0
         self._group: Any = None
         if self.count > 1:
             self._group = dist.new_group(backend="gloo", timeout=_TIMEOUT)

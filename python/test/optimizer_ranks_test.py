@@ -7,6 +7,7 @@
 import logging.handlers
 import os
 import signal
+import traceback
 import unittest
 
 import moshpit.optimizer  # noqa: F401 (before the processes are forked)
@@ -72,6 +73,14 @@ class Machines(OptimizerRuns):
     def train(self, mode, machines):
         """The processes keep in step, so that each machine makes the same batches every time."""
         def work(machine, index):
+            try:
+                return take_part(machine, index)
+            except Exception:
+                traceback.print_exc()
+                in_step.abort()
+                raise
+
+        def take_part(machine, index):
             if index > 0:
                 assert first_is_there.wait(TIMEOUT)
             periods = {} if mode == "collective" else {"period": 2}

@@ -93,7 +93,8 @@ bool Training::is_due(const Run& run) const {
   if (under_way_ || is_over(run)) return false;
   if (run.newest_step > steps_begun_) return true;
   if (has_replicas() && averaged_at(plan_, steps_begun_ + 1) == Averaged::state) return true;
-  return makes_local_steps() ? part_of_period(run) >= 1 : run.batch_reached;
+  // Right after a step, the others' samples are only a guess from their speed.
+  return makes_local_steps() ? part_of_period(run) >= 1 : run.batch_reached && batches_since_ > 0;
 }
 
 // The last step only hands over what is left. Peers that make each optimizer step together must use

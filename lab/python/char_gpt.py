@@ -1,0 +1,48 @@
+"""A small GPT that predicts the next character of a book."""
+
+import gzip
+import pathlib
+
+import torch
+from torch import Tensor, nn
+
+CONTEXT = 32
+
+
+class Book:
+    """The last tenth is held out."""
+
+    def __init__(self, file: pathlib.Path) -> None:
+        data = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
+        alphabet, tokens = torch.tensor(list(data)).unique(return_inverse=True)
+        self.vocabulary = len(alphabet)
+        self._training, self._held_out = tokens.tensor_split([len(tokens) * 9 // 10])
+
+    def batch(self, size: int, generator: torch.Generator) -> Tensor:
+        starts = torch.randint(len(self._training) - CONTEXT, (size, 1), generator=generator)
+        windows: Tensor = self._training[starts + torch.arange(CONTEXT + 1)]
+        return windows
+
+    @torch.no_grad()
+    def validation_loss(self, model: nn.Module) -> float:
+        return float(model(self._held_out.unfold(0, CONTEXT + 1, CONTEXT)))
+
+
+class Gpt(nn.Module):
+    def __init__(self, vocabulary: int, width: int, depth: int) -> None:
+        super().__init__()
+        self.tokens = nn.Embedding(vocabulary, width)
+        self.positions = nn.Embedding(CONTEXT, width)
+        self.blocks = nn.ModuleList(
+            nn.TransformerEncoderLayer(width, 4, 4 * width, 0.0, batch_first=True, norm_first=True)
+            for _ in range(depth))
+        self.head = nn.Sequential(nn.LayerNorm(width), nn.Linear(width, vocabulary))
+
+    def forward(self, windows: Tensor) -> Tensor:
+        """Returns the mean loss."""
+        mask = nn.Transformer.generate_square_subsequent_mask(CONTEXT)
+        hidden = self.tokens(windows[:, :-1]) + self.positions.weight
+        for block in self.blocks:
+            hidden = block(hidden, mask, is_causal=True)
+        logits = self.head(hidden).flatten(0, 1).float()
+        return nn.functional.cross_entropy(logits, windows[:, 1:].flatten())
