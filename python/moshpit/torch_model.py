@@ -102,7 +102,9 @@ class TorchModel(TrainedModel):
 
     def optimizer_step(self) -> None:
         """Steps the optimizer. The Trainer calls this."""
-        trained = self._parameters()
+        self._step_optimizer(self._parameters())
+
+    def _step_optimizer(self, trained: dict[str, Tensor]) -> None:
         for parameter in self._wrapped.parameters():
             if not parameter.requires_grad:
                 parameter.grad = None  # with one, if only of zeros, it would decay

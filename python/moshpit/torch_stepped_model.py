@@ -37,10 +37,13 @@ class SteppedModel(TorchModel):
         self._max_grad_norm = options.max_grad_norm
         if self._max_grad_norm not in (None, math.inf):
             positive_number("max_grad_norm", self._max_grad_norm)
+        # Walking the module is too slow for every step. Each fetch and store does it.
+        self._trained: dict[str, Tensor] = {}
         self._checked: Optional[Gradients] = None  # for the step that follows the check
         self._zeroed: Optional[Tensor] = None  # batches since the last look; on the device
 
     def own_gradients(self) -> Gradients:
+        self._trained = self._trained or self._parameters()
         return Gradients(self._wrapped.parameters())
 
     def gradients_are_finite(self) -> bool:
@@ -57,10 +60,11 @@ class SteppedModel(TorchModel):
     def step_after(self, earlier_steps: int) -> None:
         """Makes the optimizer step. In collective mode the gradients are the mean of all peers."""
         checked, self._checked = self._checked, None
+        self._trained = self._trained or self._parameters()
         self._schedule.advance_to(earlier_steps)
         if self._max_grad_norm is not None:
             (checked or self.own_gradients()).clip(self._max_grad_norm)
-        self.optimizer_step()
+        self._step_optimizer(self._trained)
 
     def fetch(self, part: str) -> None:
         super().fetch(part)
