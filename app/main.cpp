@@ -30,6 +30,7 @@ int main(int argc, char** argv) {
   moshpit::declare_join(program, exit_code);
   moshpit::declare_status(program, exit_code);
   moshpit::declare_watch(program, exit_code);
+  moshpit::declare_export(program, exit_code);
   moshpit::declare_id(program, exit_code);
   moshpit::declare_config(program, layers, exit_code);
   moshpit::declare_lab_commands(program);

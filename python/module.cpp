@@ -177,4 +177,5 @@ PYBIND11_MODULE(_moshpit, module) {
   moshpit::add_plan(module);
   moshpit::add_peer(module);
   moshpit::add_trainer(module);
+  moshpit::add_weights(module);
 }

@@ -24,5 +24,6 @@ class PythonPeer : public Peer {
 
 void add_peer(pybind11::module_& module);     // Peer, and what it tells
 void add_trainer(pybind11::module_& module);  // Trainer, and checkpoints
+void add_weights(pybind11::module_& module);  // the tensors in a checkpoint
 
 }  // namespace moshpit

@@ -12,6 +12,7 @@ void declare_join(CLI::App& program, int& exit_code);
 void declare_demo(CLI::App& program, int& exit_code);
 void declare_status(CLI::App& program, int& exit_code);
 void declare_watch(CLI::App& program, int& exit_code);
+void declare_export(CLI::App& program, int& exit_code);
 void declare_id(CLI::App& program, int& exit_code);
 
 }  // namespace moshpit

@@ -40,9 +40,11 @@ bool opens(const fs::path& file) {
   return writes;
 }
 
-bool write_all(const fs::path& file, std::string_view bytes) {
+bool write_all(const fs::path& file, std::span<const std::string_view> pieces) {
   std::ofstream stream(file, std::ios::binary);
-  stream.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  for (const std::string_view bytes : pieces) {
+    stream.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  }
   stream.close();
   return stream.good();
 }
@@ -62,15 +64,19 @@ bool reaches_disk(const fs::path& file) {
 bool can_write_file(const std::string& file) { return opens(behind_links(file)); }
 
 bool write_file(const std::string& file, std::string_view bytes) {
+  return write_file(file, std::span(&bytes, 1));
+}
+
+bool write_file(const std::string& file, std::span<const std::string_view> pieces) {
   const fs::path target = behind_links(file);
   const fs::path draft = target.string() + ".part";
-  if (is_device(target) || !opens(draft)) return write_all(target, bytes);
+  if (is_device(target) || !opens(draft)) return write_all(target, pieces);
   std::error_code failure;
-  const bool drafted = write_all(draft, bytes) && reaches_disk(draft);
+  const bool drafted = write_all(draft, pieces) && reaches_disk(draft);
   if (drafted) fs::rename(draft, target, failure);
   if (drafted && !failure) return true;
   // A file that alone is shared with a container cannot be replaced.
-  const bool written = drafted && write_all(target, bytes);
+  const bool written = drafted && write_all(target, pieces);
   if (written || !drafted) fs::remove(draft, failure);
   return written;
 }

@@ -19,13 +19,14 @@ if TYPE_CHECKING:
     from moshpit.shared_folder import SharedFolder
     from moshpit.torch_model import TorchModel
     from moshpit.transformers_callback import TransformersCallback
+    from moshpit.weights import load_state_dict
 
 __all__ = [
     "ChunkReport", "DownloadProgress", "Optimizer", "attach",
     "Checkpoint", "Error", "LostPeer", "MemberStatus", "Peer", "RoundReport", "RunPlan",
     "SharedFolder", "Snapshot", "StepHandle", "StepOutcome", "StepReport", "TorchModel",
     "TrainedModel", "Trainer", "TrainingWarning", "TransformersCallback", "load_newest_checkpoint",
-    "plan_for", "save_checkpoint", "steps_for"]
+    "load_state_dict", "plan_for", "save_checkpoint", "steps_for"]
 
 
 class Error(Exception):
@@ -69,4 +70,7 @@ def __getattr__(name: str) -> object:
     if name == "TransformersCallback":
         from moshpit.transformers_callback import TransformersCallback
         return TransformersCallback
+    if name == "load_state_dict":
+        from moshpit.weights import load_state_dict
+        return load_state_dict
     raise AttributeError(f"module 'moshpit' has no attribute '{name}'")

@@ -20,6 +20,12 @@ EXTRA = "extra"  # a module with get_extra_state()
 CHANGED = "changed"  # a flag for each averaged buffer
 ROOM = "room"  # the bytes for all extra state
 
+# For src/checkpoint/weights.cpp, which turns a checkpoint into named tensors.
+DTYPE = "dtype"  # the model's own dtype of this tensor, or with the name * of all stored as float32
+TIED = "tied"  # another name of a parameter, whose first name takes the place of the dtype
+FROZEN = "frozen"  # the first frozen parameter; the shape is the number of all
+AVERAGED = "averaged"  # a buffer of a run without a layout
+
 
 class Entry(NamedTuple):
     """One line. The dtype of a buffer is the one in which it is attached."""
@@ -36,7 +42,7 @@ class Entry(NamedTuple):
 
 
 def to_text(entries: Iterable[Entry]) -> str:
-    return "\n".join(f"{kind} {quote(name, safe=':/')} [{','.join(map(str, shape))}] {dtype}"
+    return "\n".join(f"{kind} {quote(name, safe=':/')} [{','.join(map(str, shape))}] {quote(dtype)}"
                      for kind, name, shape, dtype in entries)
 
 
@@ -50,7 +56,7 @@ def parse(text: str) -> list[Entry]:
             raise Error("incompatible", f"The run's model has '{line[:200]}', which is not a "
                                         "tensor of a TorchModel: use the same program and model "
                                         "as the run's first peer.") from None
-        entries.append(Entry(kind, unquote(name), sizes, dtype))
+        entries.append(Entry(kind, unquote(name), sizes, unquote(dtype)))
     return entries
 
 

@@ -13,6 +13,7 @@ from torch.optim import Optimizer
 
 from moshpit import (
     Error, RunPlan, TrainedModel, Trainer, TrainingWarning, layout, torch_buffers, torch_gradients)
+from moshpit import torch_names
 from moshpit.layout import Entry
 from moshpit.torch_buffers import NamedBuffers, PositionalBuffers
 from moshpit.torch_frozen import FrozenWatch, fingerprint
@@ -240,6 +241,8 @@ class TorchModel(TrainedModel):
         if text:
             ours, entries = entries, layout.parse(text)
             layout.check_same_tensors(ours, entries)
+        else:
+            entries += torch_names.survey(self.module, entries)
         buffers = NamedBuffers(self.module, self._also_averaged, entries, int8)
         self._arrange(text or layout.to_text(entries), entries + local, buffers)
         return buffers
