@@ -22,7 +22,7 @@ args = parser.parse_args()
 model: torch.nn.Module = AutoModelForCausalLM.from_pretrained(args.model)
 if args.lora:
     import peft
-    model = peft.get_peft_model(model, peft.LoraConfig(task_type="CAUSAL_LM"))  # type: ignore
+    model = peft.get_peft_model(model, peft.LoraConfig(task_type="CAUSAL_LM"))
 tokens = AutoTokenizer.from_pretrained(args.model)(args.text.read_text("utf-8"), verbose=False)
 data = [{"input_ids": piece, "labels": piece}
         for piece in torch.tensor(tokens["input_ids"]).unfold(0, 64, 64)]
