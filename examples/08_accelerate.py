@@ -19,7 +19,7 @@ optimizer = torch.optim.AdamW(model.parameters(), lr=0.02)
 accelerator = Accelerator(gradient_accumulation_steps=2)
 model, optimizer, loader, scheduler = accelerator.prepare(
     model, optimizer, DataLoader(TensorDataset(points, labels), 16, shuffle=True),
-    torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, STEPS))
+    torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, STEPS * accelerator.num_processes))
 
 run = moshpit.Optimizer(model, optimizer, steps=STEPS, batch_size=32,  # added
                         scheduler=scheduler, min_peers=2)

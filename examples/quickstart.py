@@ -20,4 +20,5 @@ with optimizer:                              # at the end all peers hold the sam
         loss = torch.nn.functional.cross_entropy(model(x), y)
         loss.backward()
         optimizer.step(loss=loss)
+loss = torch.nn.functional.cross_entropy(model(points), data.tensors[1])
 print(f"done: loss {loss:.3f} checksum {sum(p.sum() for p in model.parameters()):.6f}")

@@ -14,6 +14,7 @@ import signal
 import statistics
 import sys
 import tempfile
+import warnings
 from typing import Any
 
 import moshpit
@@ -23,6 +24,22 @@ from torch.optim.lr_scheduler import CosineAnnealingLR
 
 MAX_NORM = 0.5
 forking = multiprocessing.get_context("fork")
+
+
+def multiply_halves_as_floats() -> object:
+    """Most CPUs take eight times as long for fp16. A GPU, too, sums in fp32 and then rounds."""
+    def mm(left: torch.Tensor, right: torch.Tensor) -> torch.Tensor:
+        return torch.mm(left.float(), right.float(), out=torch.empty(0)).to(left.dtype)
+
+    def addmm(bias: torch.Tensor, left: torch.Tensor, right: torch.Tensor) -> torch.Tensor:
+        return (mm(left.float(), right) + bias).to(left.dtype)
+
+    kernels = torch.library.Library("aten", "IMPL")
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        kernels.impl("mm", mm, "CPU")
+        kernels.impl("addmm", addmm, "CPU")
+    return kernels
 
 
 def fresh(book: Book, seed: int) -> tuple[Gpt, torch.optim.AdamW, torch.amp.GradScaler]:
@@ -109,6 +126,7 @@ def main() -> int:
     options = parser.parse_args()
     torch.set_num_threads(1)
     logging.basicConfig(level=logging.WARNING)
+    _kernels = multiply_halves_as_floats()  # which last as long as this object
     book = Book(options.book)
     losses = [compare(book, seed, options) for seed in range(options.seeds)]
     single, together = map(statistics.mean, zip(*losses))

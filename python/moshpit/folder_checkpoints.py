@@ -2,6 +2,7 @@
 
 import contextlib
 import logging
+import math
 import re
 import time
 import warnings
@@ -48,17 +49,17 @@ class Checkpoints:
     @contextlib.contextmanager
     def locked(self, *, wait: bool) -> Iterator[bool]:
         """Yields whether this machine may save. With `wait`, it always may."""
-        has_logged = False
+        log_at = time.monotonic() + 1  # peers that finish together wait for a moment
         while True:
             with self._lock.attempt() as is_held:
                 if is_held or not wait:
                     yield is_held
                     return
-            if not has_logged:
+            if time.monotonic() >= log_at:
                 _log.info("Waiting for another machine to finish with the checkpoints in %s. If "
                           "it has died, this takes at most %.0f s.", self._folder,
                           self._lock_timeout)
-                has_logged = True
+                log_at = math.inf
             time.sleep(min(self._pause, 0.2))
 
     def save(self, checkpoint: Checkpoint, run: str, *, wait: bool, final: bool = False) -> None:
@@ -90,6 +91,14 @@ class Checkpoints:
 
     def _is_final(self, step: int) -> bool:
         return folder_files.read(self._latest) == f"{step} final\n"
+
+    def load_final(self) -> Optional[Checkpoint]:
+        """Returns the model that the run ended with, if a peer has saved it."""
+        with contextlib.suppress(OSError), self.locked(wait=True):
+            checkpoint = self.load_to_join()
+            if checkpoint is not None and self._is_final(checkpoint.step):
+                return checkpoint
+        return None
 
     def load_to_join(self) -> Optional[Checkpoint]:
         """Returns the newest checkpoint, or None if that fails: the run's peers have the state."""

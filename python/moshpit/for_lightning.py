@@ -6,7 +6,7 @@ from typing import Any, Optional
 
 from torch import Tensor
 
-from moshpit import Error
+from moshpit import Error, log
 from moshpit.optimizer import Optimizer
 from moshpit.torch_batches import reseed
 
@@ -37,6 +37,10 @@ class LightningRun:
         for config in trainer.lr_scheduler_configs:
             steps = 1 if config.interval == "step" else _steps_per_epoch(trainer)
             self.optimizer.follow(config.scheduler, every=steps * config.frequency)
+            if config.interval != "step" and trainer.max_steps > 0:
+                log.warn(f"The scheduler counts epochs of {steps} steps. A machine with other "
+                         "devices or data would use other learning rates: give the scheduler "
+                         '"interval": "step".')
         trainer.optimizers = [self.optimizer]
         self._first_epoch = trainer.current_epoch
         # In collective mode, a machine may make several steps for each step of the run.
@@ -69,7 +73,7 @@ class LightningRun:
     def on_train_end(self, trainer: Any, _module: Any) -> None:
         assert self.optimizer is not None
         _swap_limits(trainer, self._limits)
-        self.optimizer.__exit__(None, None, None)
+        self.optimizer.close()
 
     def on_exception(self, _trainer: Any, _module: Any, error: BaseException) -> None:
         if self.optimizer is not None:

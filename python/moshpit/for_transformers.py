@@ -37,11 +37,10 @@ class TransformersRun(TrainerCallback):
 
     def on_train_begin(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
                        **parts: Any) -> None:
-        self.optimizer = Optimizer(
-            parts["model"], parts["optimizer"], steps=state.max_steps,
-            batch_size=args.train_batch_size * args.gradient_accumulation_steps,
-            scheduler=parts["lr_scheduler"], max_grad_norm=args.max_grad_norm or None,
-            **self._options)
+        options = {"steps": state.max_steps, "max_grad_norm": args.max_grad_norm or None,
+                   "batch_size": args.train_batch_size * args.gradient_accumulation_steps,
+                   "scheduler": parts["lr_scheduler"], **self._options}
+        self.optimizer = Optimizer(parts["model"], parts["optimizer"], **options)
         self._max_grad_norm, args.max_grad_norm = args.max_grad_norm, 0.0
         reseed(parts["train_dataloader"], self.optimizer._machine_seed)
         state.max_steps = max(1, state.global_step + self._steps_left())
@@ -60,7 +59,7 @@ class TransformersRun(TrainerCallback):
                      **_: Any) -> None:
         assert self.optimizer is not None
         args.max_grad_norm = self._max_grad_norm
-        self.optimizer.__exit__(None, None, None)
+        self.optimizer.close()
 
     def _steps_left(self) -> int:
         assert self.optimizer is not None

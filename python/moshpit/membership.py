@@ -24,6 +24,7 @@ class Membership:
 
     def __init__(self, settings: RunSettings, model: SteppedModel, ranks: Ranks,
                  checkpoint_every: float) -> None:
+        self.is_starting = False  # and has nothing to save yet
         self.is_complete = False  # this peer has the model that the run ended with
         self._settings = settings
         self._checkpoint_every = checkpoint_every
@@ -39,22 +40,11 @@ class Membership:
 
     def start(self, timeout: float) -> None:
         """Starts, joins or resumes the run, whichever is due."""
-        checkpoint = self._open_peer()
-        plan = self.peer.plan
-        self._settings.check(plan)
-        period = steps_per_period(plan)
-        self._steps_of_whole_periods = math.ceil(self._settings.steps / period) * period
-        if self.peer.started_the_run:
-            print(f"moshpit: to join or watch this run, set MOSHPIT_INVITE={self.peer.invite()}",
-                  file=sys.stderr, flush=True)
-        self._monitor = Monitor(self.peer)
-        self.trainer = Trainer(self.peer, self._relay, checkpoint, timeout)
-        self._monitor.is_starting, self._monitor.waits_since = False, None
-        self._monitor.look_up_members()
-        if self.trainer.has_state():
-            logger.info("Training from step %d of %d in %s mode, as peer %s.", self.steps_done(),
-                        self._settings.steps, plan.mode, self.peer.id[:8])
-        self._began = time.monotonic()
+        self.is_starting = True
+        try:
+            self._start(timeout)
+        finally:
+            self.is_starting = False
 
     def steps_done(self) -> int:
         """Returns the run's position in optimizer steps. The last period may be a short one."""
@@ -92,7 +82,7 @@ class Membership:
         self._monitor.look_up_members()
         self._warn_of_same_batches()
         if self._folder:
-            self._folder.finish(self.trainer)
+            self._finish_in(self._folder)
         else:
             self.trainer.finish()
         self._monitor.stop()
@@ -111,6 +101,9 @@ class Membership:
                 self.trainer.wait_for_step()
                 logger.info("Leaving the run at step %d of %d.", self.steps_done(),
                             self._settings.steps)
+            elif is_unfinished and self._folder:
+                logger.warning("Leaving the run without a checkpoint, because a step or a rank has "
+                               "failed. The folder keeps its last one.")
             if self._folder:
                 self._folder.leave(self.trainer if is_unfinished and save else None)
         finally:
@@ -130,8 +123,38 @@ class Membership:
             "bytes_received": snapshot.bytes_received,
             "waiting_fraction": self._waited / (time.monotonic() - self._began),
             "failed_rounds": self._monitor.failed_rounds,
-            "dropped": self.trainer.dropped(),
+            "dropped": self.trainer.dropped() + self._relay.zeroed_batches,
         }
+
+    def _start(self, timeout: float) -> None:
+        checkpoint = self._open_peer()
+        plan = self.peer.plan
+        self._settings.check(plan)
+        period = steps_per_period(plan)
+        self._steps_of_whole_periods = math.ceil(self._settings.steps / period) * period
+        if self.peer.started_the_run:
+            how = ("other machines join through the folder. To watch: moshpit status "
+                   if self._folder else "to join or watch this run, set MOSHPIT_INVITE=")
+            print(f"moshpit: {how}{self.peer.invite()}", file=sys.stderr, flush=True)
+        self._monitor = Monitor(self.peer)
+        self.trainer = Trainer(self.peer, self._relay, checkpoint, timeout)
+        self._monitor.is_starting, self._monitor.waits_since = False, None
+        self._monitor.look_up_members()
+        if self.trainer.has_state():
+            logger.info("Training from step %d of %d in %s mode, as peer %s.", self.steps_done(),
+                        self._settings.steps, plan.mode, self.peer.id[:8])
+        self._began = time.monotonic()
+
+    def _finish_in(self, folder: SharedFolder) -> None:
+        """A peer that was busy until the others had left takes the final model from the folder."""
+        try:
+            folder.finish(self.trainer)
+        except Error as error:
+            final = folder.final_checkpoint() if error.code == "unreachable" else None
+            if final is None:
+                raise
+            del self.trainer
+            self.trainer = Trainer(self.peer, self._relay, final, timeout=0.1)
 
     def _open_peer(self) -> Optional[Checkpoint]:
         settings = self._settings

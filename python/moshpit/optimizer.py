@@ -18,7 +18,7 @@ from moshpit.for_accelerate import prepared_of
 from moshpit.membership import Membership
 from moshpit.run_settings import RunArgument, RunSettings, positive_number, whole_number
 from moshpit.termination import Termination
-from moshpit.torch_batches import BatchWatch, PeerSampler, reseed
+from moshpit.torch_batches import BatchWatch, PeerSampler, repeated, reseed
 from moshpit.torch_optimizers import OneOrMore, Optimizers, as_one
 from moshpit.torch_ranks import Ranks
 from moshpit.torch_schedule import Schedule
@@ -114,9 +114,9 @@ class Optimizer(Optimizers):
         self._membership = Membership(settings, self._model, self._ranks,
                                       positive_number("checkpoint_every", checkpoint_every))
         self._status = _Status()
-        self._calls = 0  # of step()
         self._is_busy = self._is_closed = self._has_warned_of_end = False
         self._watch = BatchWatch(model)
+        self._hooks: list[Any] = []
         self._start(timeout)
 
     @property
@@ -159,25 +159,17 @@ class Optimizer(Optimizers):
         if self._prepared:  # then the loader is older than this object, and cannot use sampler()
             reseed(loader, self._machine_seed)
         size = getattr(loader, "batch_size", None)
-        epoch = drawn = 0
-        calls = self._calls
+        first_step = self._schedule.own_steps
+        batches = repeated(loader, lambda: self._termination.is_requested)
+        drawn = 0
         while not self.finished:
-            if epoch > 0 and hasattr(getattr(loader, "sampler", None), "set_epoch"):
-                loader.sampler.set_epoch(epoch)  # type: ignore[attr-defined]
-            drawn_before = drawn
-            for batch in loader:
-                self._watch.saw(batch)
-                yield batch
-                drawn += 1
-                if self.finished:
-                    return
-                if size and self._calls - calls == _ACCUMULATION_SEEN_AFTER:
-                    self._check_batch_size(size * drawn / _ACCUMULATION_SEEN_AFTER)
-                    size = None
-            if drawn == drawn_before:
-                raise Error("invalid_argument", "The loader has no batches, or cannot be repeated: "
-                                                "pass a DataLoader or a list, not an iterator.")
-            epoch += 1
+            batch = next(batches)
+            self._watch.saw(batch)
+            yield batch
+            drawn += 1
+            if size and self._schedule.own_steps - first_step == _ACCUMULATION_SEEN_AFTER:
+                self._check_batch_size(size * drawn / _ACCUMULATION_SEEN_AFTER)
+                size = None
 
     def follow(self, scheduler: Any, every: int = 1) -> None:
         """Steps the scheduler, or a list of them, once in `every` optimizer steps of the run.
@@ -238,10 +230,6 @@ class Optimizer(Optimizers):
                  _traceback: Optional[TracebackType]) -> None:
         if self._is_closed:
             return
-        if kind is None and not self.finished and not self._termination.is_requested:
-            log.logger.warning("The loop ended at step %d of %d, so this model is not the run's "
-                               "final one. Loop until optimizer.finished.", self.steps_done,
-                               self.steps)
         self._close(together=kind is None)
         if self._termination.is_requested:  # which may have killed the DataLoader's processes
             self._termination.pass_on()
@@ -264,6 +252,9 @@ class Optimizer(Optimizers):
         self.seed = self._machine_seed + self._ranks.index
         if self._prepared:
             self._prepared.redirect(self._step)
+        if not self._is_closed and hasattr(self.inner, "register_step_pre_hook"):  # PyTorch 2
+            self._hooks = [one.register_step_pre_hook(_calling(me, Optimizer._refuse_inner_step))
+                           for one in self.members]
         atexit.register(_calling(me, Optimizer._close))
 
     def _step(self, returned_loss: object = None) -> None:
@@ -271,9 +262,9 @@ class Optimizer(Optimizers):
             self._warn_of_end()
             return
         self._watch.end_step(returned_loss)
-        if self._calls == 0:
+        if self._schedule.own_steps == 0:
             self._check_first_step()
-        self._calls += 1
+        self._schedule.own_steps += 1
         own, self._next_batch_size = self._next_batch_size or self.batch_size, None
         samples, signals = self._ranks.sum(own, self._termination.is_requested)
         self._together(lambda: self._membership.step(samples, self._watch), signals > 0)
@@ -312,16 +303,22 @@ class Optimizer(Optimizers):
                        membership.metrics() if self._ranks.count > 1 else None)
 
     def _close(self, together: bool = False, save: bool = True) -> None:
-        """Without the other ranks, rank 0 cannot gather a checkpoint."""
+        """Without the other ranks, rank 0 can save only a model that is not sharded."""
         if self._is_closed or os.getpid() != self._process:
             return
+        is_stopped = self._termination.is_requested or self._status.is_stopping
+        if save and not self.finished and not is_stopped and self._ranks.index == 0:
+            log.logger.warning("Training ended at step %d of %d, so this model is not the run's "
+                               "final one.", self.steps_done, self.steps)
         self._is_closed = self._is_busy = True
         try:
-            if together or self._ranks.count == 1:
-                self._ranks.run(lambda: self._membership.leave(save), self._model)
-            else:
-                self._membership.leave(save=False)
+            if not together and self._ranks.count > 1:
+                self._ranks.disband()
+                save = save and self._model.is_whole
+            self._ranks.run(lambda: self._membership.leave(save), self._model)
         finally:
+            for hook in self._hooks:
+                hook.remove()
             self._watch.close()
             self._termination.close()
 
@@ -330,9 +327,16 @@ class Optimizer(Optimizers):
             self._membership.interrupt()
 
     def _stop_outside_a_step(self) -> None:
-        if not self._is_busy and (self._ranks.count == 1 or self.finished):
+        if self._membership.is_starting:
+            raise Error("cancelled", "The process got SIGTERM before it had joined the run.")
+        if not self._is_busy and (self._model.is_whole or self.finished):
             self._close()
             self._termination.pass_on()
+
+    def _refuse_inner_step(self) -> None:
+        if not self._is_busy:
+            raise Error("invalid_argument", "The loop steps the inner optimizer, so the run would "
+                                            "never advance: call step() of the moshpit.Optimizer.")
 
     def _check_first_step(self) -> None:
         if isinstance(self._model, RankedModel):
@@ -360,8 +364,8 @@ class Optimizer(Optimizers):
 
 
 def _calling(known: "weakref.ref[Optimizer]",
-             method: Callable[[Optimizer], None]) -> Callable[[], None]:
-    def call() -> None:
+             method: Callable[[Optimizer], None]) -> Callable[..., None]:
+    def call(*_: object) -> None:
         if (optimizer := known()) is not None:
             method(optimizer)
 

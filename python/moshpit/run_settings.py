@@ -100,6 +100,9 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
         raise Error("invalid_argument", f"run='{text}' is neither an invite nor a folder: pass the "
                                         "invite that the first machine printed (moshpit1:...), or "
                                         "a folder that all machines have mounted.")
+    if os.environ.get("MOSHPIT_INVITE"):
+        log.warn(f"MOSHPIT_INVITE is ignored, because run='{text}' names a folder. Mount that "
+                 "folder on all machines, or leave out `run` to join by the invite.")
     return None, text
 
 

@@ -102,6 +102,10 @@ class SharedFolder:
         run = self._presence.run if self._presence else ""
         self._checkpoints.save(trainer.checkpoint(), run, wait=True, final=True)
 
+    def final_checkpoint(self) -> Optional[Checkpoint]:
+        """Returns the run's final state, for a peer whose finish() came too late; or None."""
+        return self._checkpoints.load_final()
+
     def leave(self, trainer: Optional[Trainer] = None) -> None:
         """Leaves the run, saves the trainer's state if it has any, and records the clean exit.
 
@@ -146,7 +150,7 @@ class SharedFolder:
 
     def _join(self, peer: Peer) -> Tuple[Peer, Optional[Checkpoint]]:
         self._presence = Presence(self._registry, peer, self._refresh)
-        _log.info("Joined the run in %s at global step %d.", self.folder, peer.snapshot().step)
+        _log.info("Joined the run in %s.", self.folder)
         last = self._checkpoints.load_to_join()  # the others may go before they send the state
         return peer, last if last is not None and last.step <= peer.snapshot().step else None
 
@@ -168,8 +172,7 @@ class SharedFolder:
         if last is None:
             _log.info("Started a new run in %s.", self.folder)
         else:
-            _log.info("Resumed the run from %s, at global step %d.",
-                      self.folder / name_of(last.step), last.step)
+            _log.info("Resumed the run from %s.", self.folder / name_of(last.step))
         return peer, last
 
 

@@ -1,5 +1,6 @@
 """Termination: turns SIGTERM into a request that the training loop serves between two steps."""
 
+import contextlib
 import os
 import signal
 import socket
@@ -10,6 +11,8 @@ from typing import Any, Callable, Optional
 # Spot instances get 30 s or more. A step that has not ended by then waits for the network, or the
 # script is evaluating.
 GRACE = 5.0
+# It wakes the main thread when the time is up. Unlike a second SIGTERM, it is harmless if late.
+_REMINDER = signal.SIGCHLD
 
 
 class Termination:
@@ -19,7 +22,7 @@ class Termination:
 
     def __init__(self, interrupt: Callable[[], None], stop_now: Callable[[], None]) -> None:
         """If nobody has called close() GRACE seconds after the signal, another thread calls
-        interrupt(), and then the main thread calls stop_now().
+        interrupt(), and then the main thread calls stop_now(). That repeats until close().
         """
         self.is_requested = False
         self._interrupt = interrupt
@@ -65,9 +68,14 @@ class Termination:
             self.pass_on()
             return
         self.is_requested = True
+        # A DataLoader's workers get the signal too, and its handler would raise during the save.
+        signal.signal(_REMINDER, self._remind)
         if self._wakeup is not None:
-            self._wakeup.send(bytes([signal.SIGTERM]))
-        if self._is_overdue:
+            with contextlib.suppress(OSError):
+                self._wakeup.send(bytes([signal.SIGTERM]))
+
+    def _remind(self, _number: int, _frame: Optional[FrameType]) -> None:
+        if self._is_overdue and not self._closed.is_set():
             self._stop_now()
 
     def _watch(self, listener: socket.socket) -> None:
@@ -76,12 +84,10 @@ class Termination:
                 if not numbers:
                     return
             self.is_requested = True
-            if self._closed.wait(GRACE):
-                return
-            self._is_overdue = True
-            self._interrupt()
-            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)
-            self._closed.wait()
+            while not self._closed.wait(GRACE):
+                self._is_overdue = True
+                self._interrupt()
+                signal.pthread_kill(threading.main_thread().ident or 0, _REMINDER)
 
 
 _installed: set[Termination] = set()

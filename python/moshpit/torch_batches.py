@@ -2,9 +2,10 @@
 
 import hashlib
 import inspect
+import itertools
 import math
-from collections.abc import Iterator, Mapping, Sized
-from typing import Any, Optional
+from collections.abc import Iterable, Iterator, Mapping, Sized
+from typing import Any, Callable, Optional, TypeVar
 
 import torch
 from torch import Tensor
@@ -13,6 +14,8 @@ from torch.utils.data import Sampler
 
 from moshpit import Error
 from moshpit.torch_tensors import bytes_of, is_dense, is_on_host
+
+T = TypeVar("T")
 
 _BATCHES_HASHED = 2
 _VALUES_HASHED = 4096  # of each tensor
@@ -43,6 +46,31 @@ class PeerSampler(Sampler[int]):
     def set_epoch(self, epoch: int) -> None:
         """Optional: each pass takes the next epoch by itself."""
         self._epoch = epoch
+
+
+def repeated(loader: Iterable[T], is_stopping: Callable[[], bool]) -> Iterator[T]:
+    """Yields the loader's batches, epoch after epoch.
+
+    A SIGTERM may kill its workers. Then the last batch repeats, so that all ranks still reach the
+    step in which they stop together.
+    """
+    latest: list[T] = []
+    for epoch in itertools.count():
+        sampler: Any = getattr(loader, "sampler", None)
+        if epoch > 0 and hasattr(sampler, "set_epoch"):
+            sampler.set_epoch(epoch)
+        is_empty = True
+        try:
+            for batch in loader:
+                latest, is_empty = [batch], False
+                yield batch
+        except Exception:
+            if not (latest and is_stopping()):
+                raise
+            yield from itertools.repeat(latest[0])
+        if is_empty:
+            raise Error("invalid_argument", "The loader has no batches, or cannot be repeated: "
+                                            "pass a DataLoader or a list, not an iterator.")
 
 
 def reseed(source: Any, seed: int) -> None:

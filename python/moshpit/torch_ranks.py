@@ -51,6 +51,10 @@ class Ranks:
         self._send(("return", result))
         return result
 
+    def disband(self) -> None:
+        """Sends nothing from now on, because the other ranks may be gone."""
+        self.count = 1
+
     def announce(self, method: str, *arguments: object) -> None:
         """Makes the other ranks call this method of their model. For rank 0, within run()."""
         if self.count > 1:

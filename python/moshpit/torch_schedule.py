@@ -1,6 +1,5 @@
 """Schedule: steps learning rate schedulers by the run's step instead of this machine's batches."""
 
-import functools
 import warnings
 from typing import Any, Callable
 
@@ -14,20 +13,26 @@ class Schedule:
     def __init__(self) -> None:
         self._steppers: list[_Stepper] = []
         self._step = 0
+        self.own_steps = 0  # this machine's calls of optimizer.step()
 
     def __bool__(self) -> bool:
         return bool(self._steppers)
 
     def is_ahead(self) -> bool:
         """Returns whether a scheduler had made more steps than the run when it was added."""
-        return any(stepper.at > self._step // stepper.every for stepper in self._steppers)
+        return any(stepper.at > stepper.due_at(self._step) for stepper in self._steppers)
 
     def add(self, scheduler: Any, every: int) -> None:
-        if is_a(scheduler, "AcceleratedScheduler"):
+        times = 1
+        if is_a(scheduler, "AcceleratedScheduler"):  # scripts make it as much longer
+            if scheduler.step_with_optimizer and not scheduler.split_batches:
+                times = scheduler.optimizers[0].accelerator_state.num_processes
             scheduler = scheduler.scheduler
-        if not any(stepper.scheduler is scheduler for stepper in self._steppers):
-            self._steppers.append(_Stepper(scheduler, every))
-            self._steppers[-1].advance_to(self._step)
+        if any(stepper.scheduler is scheduler for stepper in self._steppers):
+            raise Error("invalid_argument", "This scheduler follows the run already: pass it "
+                                            "either as scheduler= or to follow().")
+        self._steppers.append(_Stepper(scheduler, every, times, lambda: self.own_steps))
+        self._steppers[-1].advance_to(self._step)
 
     def advance_to(self, step: int) -> None:
         """Sets the hyperparameters for the optimizer step that follows `step` earlier ones."""
@@ -39,7 +44,8 @@ class Schedule:
 class _Stepper:
     """Takes a scheduler over, so that calls of its step() in the training loop do nothing."""
 
-    def __init__(self, scheduler: Any, every: int) -> None:
+    def __init__(self, scheduler: Any, every: int, times: int,
+                 own_steps: Callable[[], int]) -> None:
         if isinstance(scheduler, ReduceLROnPlateau):
             raise Error("invalid_argument", "ReduceLROnPlateau depends on each machine's own loss, "
                                             "so peers would use different learning rates: use a "
@@ -49,17 +55,24 @@ class _Stepper:
                                             "torch.optim.lr_scheduler, or a function that creates "
                                             "one: lambda inner: CosineAnnealingLR(inner, steps).")
         self.scheduler = scheduler
-        self.every = every
+        self._every, self._times = every, times
+        self._own_steps = own_steps
+        self._called_at = own_steps()
         self.at = max(getattr(scheduler, "last_epoch", 0), 0)
         self._has_stepped = False
         own_type: Any = getattr(scheduler, "_own_type", type(scheduler))
         self._step: Callable[[Any], object] = own_type.step
         # An attribute of the object would end up in its state_dict().
-        scheduler.__class__ = _inert(own_type)
+        scheduler.__class__ = type(own_type.__name__, (own_type,), {
+            "step": lambda *_, **__: self._check_pace(), "load_state_dict": lambda *_: None,
+            "_own_type": own_type})
+
+    def due_at(self, step: int) -> int:
+        return step // self._every * self._times
 
     def advance_to(self, step: int) -> None:
         """Makes every step on the way, because many schedulers build on their previous value."""
-        step //= self.every
+        step = self.due_at(step)
         if self.at < step and not self._has_stepped:
             with warnings.catch_warnings():  # a late peer's optimizer has not stepped yet
                 warnings.filterwarnings("ignore", ".*`optimizer.step\\(\\)`")
@@ -69,11 +82,13 @@ class _Stepper:
             self._step(self.scheduler)
             self.at += 1
 
-
-@functools.cache
-def _inert(kind: type) -> type:
-    def ignore(*_args: object, **_kwargs: object) -> None:
-        """The run decides where the schedule is."""
-
-    return type(kind.__name__, (kind,), {"step": ignore, "load_state_dict": ignore,
-                                         "_own_type": kind})
+    def _check_pace(self) -> None:
+        """The script's own calls show whether the scheduler counts what we take it to count."""
+        now = self._own_steps()
+        steps, self._called_at = now - self._called_at, now
+        if steps >= 2 * self._every:
+            raise Error("invalid_argument", f"The script steps its scheduler once in {steps} "
+                                            f"optimizer steps, but moshpit once in {self._every}, "
+                                            "so the learning rate was wrong. Instead of passing "
+                                            "scheduler=, call optimizer.follow(scheduler, "
+                                            f"every={steps}), and start a new run.")

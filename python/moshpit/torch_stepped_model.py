@@ -33,6 +33,8 @@ class SteppedModel(TorchModel):
     def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions) -> None:
         super().__init__(module, optimizer, options.average_moments,
                          also_average=options.also_average)
+        self.zeroed_batches = 0
+        self.is_whole = True  # each rank holds all values
         self._schedule = options.schedule
         self._max_grad_norm = options.max_grad_norm
         if self._max_grad_norm not in (None, math.inf):
@@ -69,8 +71,9 @@ class SteppedModel(TorchModel):
     def fetch(self, part: str) -> None:
         super().fetch(part)
         zeroed, self._zeroed = self._zeroed, None
-        if zeroed is not None and zeroed.item():
-            log.warn(f"{zeroed.item()} batches had NaN or infinite gradients, which were set to "
+        if zeroed is not None and (count := int(zeroed)):
+            self.zeroed_batches += count
+            log.warn(f"{count} batches had NaN or infinite gradients, which were set to "
                      "zero. If most batches do, training has diverged: lower the learning rate.")
 
 
@@ -89,6 +92,7 @@ class RankedModel(SteppedModel):
         self._sharded = [one for one in module.modules() if is_a(one, "FSDPModule")]
         self._reshard()
         super().__init__(module, optimizer, options)
+        self.is_whole = not any(map(is_sharded, module.parameters()))
         frozen = self._frozen_parameters()
         if any(is_sharded(frozen[name]) for name in self._also_averaged):
             raise Error("invalid_argument", "also_average names parameters that FSDP2 has sharded: "

@@ -146,6 +146,16 @@ class Accelerate(OptimizerRuns):
     def test_a_collective_run_equals_the_large_batch(self):
         self.assert_close(self.train(COLLECTIVE), self.train(None, BATCH))
 
+    def test_the_scheduler_makes_a_step_for_each_process(self):
+        accelerator, model = accelerate.Accelerator(), small_model()
+        inner = torch.optim.SGD(model.parameters(), 1.0)
+        optimizer, scheduler = accelerator.prepare(inner, StepLR(inner, 1, 0.5))
+        with mock.patch.object(optimizer.accelerator_state, "num_processes", 3):
+            run = self.wrap(model, optimizer, scheduler=scheduler)
+        accelerator.gradient_state._set_sync_gradients(True)
+        run.step()
+        self.assertEqual(scheduler.get_last_lr(), [1 / 8])
+
     def test_machines_with_one_seed_shuffle_differently(self):
         self.assertFalse(torch.equal(*(self.train(LOCAL, shuffle=True) for _ in range(2))))
 

@@ -5,12 +5,14 @@
 """
 
 import logging.handlers
+import multiprocessing
 import os
 import signal
 import traceback
 import unittest
 
-import moshpit.optimizer  # noqa: F401 (before the processes are forked)
+import moshpit
+import moshpit.optimizer
 import torch
 import torch._dynamo  # which every optimizer imports; once, before the processes are forked
 import torch.distributed as dist
@@ -20,6 +22,7 @@ from torch import nn
 from torch.distributed.device_mesh import init_device_mesh
 from torch.distributed.fsdp import fully_shard
 from torch.optim.lr_scheduler import CosineAnnealingLR
+from torch.utils.data import DataLoader
 
 os.environ["GLOO_SOCKET_IFNAME"] = "lo"
 PLAIN, DDP, FSDP = "plain", "ddp", "fsdp"
@@ -134,6 +137,28 @@ class Machines(OptimizerRuns):
         self.assertEqual(stopped[0][0], 6)
         for process in self.start(resume, FSDP, 3, seed=1):
             self.assertEqual(process.result(), stopped[0])
+
+    def test_a_signal_that_also_kills_the_loaders_workers(self):
+        def stop(machine, by_batches):
+            loader = DataLoader(torch.arange(1000), num_workers=1)
+            with self.assertRaises(SystemExit), machine.join("collective", 100, run=folder) as run:
+                for i in run.batches(loader) if by_batches else loader:
+                    machine.step(int(i))
+                    if run.steps_done == 5:
+                        worker, = multiprocessing.active_children()
+                        os.kill(os.getpid(), signal.SIGTERM)
+                        worker.kill()
+                        worker.join()
+                        if not by_batches:
+                            raise RuntimeError("DataLoader worker exited unexpectedly")
+            return run.steps_done
+
+        for kind, by_batches in [(FSDP, True), (DDP, False)]:
+            with self.subTest(kind):
+                folder = self.folder()
+                for process in self.start(stop, kind, 2, by_batches):
+                    self.assertEqual(process.result(), 5 + by_batches)
+                self.assertEqual(moshpit.load_newest_checkpoint(folder).step, 5 + by_batches)
 
     def test_when_a_rank_dies_its_machine_leaves_and_the_other_goes_on(self):
         def dying(machine, victim):

@@ -9,6 +9,7 @@ import os
 import signal
 import threading
 import unittest
+from unittest import mock
 
 import moshpit
 import moshpit.optimizer
@@ -106,6 +107,18 @@ class Sigterm(OptimizerRuns):
 
         waiting = forking.Event()
         machine = self.fork(wait_for_ever)
+        self.assertTrue(waiting.wait(TIMEOUT))
+        machine.process.terminate()
+        self.assertEqual(machine.exit_code(), 143)
+
+    def test_a_peer_that_waits_for_a_heartbeat_is_stopped(self):
+        def wait():
+            termination.GRACE = 0.1
+            with mock.patch("moshpit.shared_folder._Search.look", lambda _: waiting.set()):
+                open_run(folder)
+
+        folder, waiting = self.folder(), forking.Event()
+        machine = self.fork(wait)
         self.assertTrue(waiting.wait(TIMEOUT))
         machine.process.terminate()
         self.assertEqual(machine.exit_code(), 143)

@@ -29,7 +29,7 @@ from optimizer_runs import (
     weights,
 )
 from torch.optim import SGD, AdamW
-from torch.optim.lr_scheduler import CosineAnnealingLR, OneCycleLR, ReduceLROnPlateau
+from torch.optim.lr_scheduler import CosineAnnealingLR, OneCycleLR, ReduceLROnPlateau, StepLR
 from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils.data import DataLoader
 
@@ -252,7 +252,7 @@ class OnADevice(OptimizerRuns):
         self.assert_close(weights(model), before, 0)
         with self.assertWarnsRegex(moshpit.TrainingWarning, "1 batches had NaN"):
             train(model, optimizer)
-        self.assertEqual(optimizer.metrics()["dropped"], 0)
+        self.assertEqual(optimizer.metrics()["dropped"], 1)
         self.assertGreater(optimizer.metrics()["loss"], 0)
 
 
@@ -323,6 +323,17 @@ class Together(OptimizerRuns):
                                        0.005 * (1 + math.cos(0.4 * math.pi)))
                 self.assertFalse(torch.equal(weights(second), weights(small_model())))
 
+    def test_a_peer_that_missed_the_end_takes_the_model_from_the_folder(self):
+        def too_late(folder, trainer):
+            finish(folder, trainer)
+            final.append(weights(model))
+            torch.nn.init.zeros_(model[0].weight)
+            raise moshpit.Error("unreachable", "The run ended without this peer")
+
+        model, final, finish = small_model(), [], moshpit.SharedFolder.finish
+        with mock.patch.object(moshpit.SharedFolder, "finish", too_late):
+            self.assert_close(train(model, self.wrap(model, run=self.folder())), final[0], 0)
+
     def test_waiting_and_a_slow_download_are_logged(self):
         def model():
             return torch.nn.Linear(300, 300)
@@ -367,6 +378,34 @@ class Mistakes(OptimizerRuns):
         CosineAnnealingLR(optimizer, 10)
         with self.assertWarnsRegex(moshpit.TrainingWarning, "optimizer.follow"):
             step(model, optimizer, batch_of(0))
+
+    def test_a_scheduler_that_counts_epochs(self):
+        model = small_model()
+        inner, = sgd(model)
+        scheduler = StepLR(inner, 1, 0.5)
+        optimizer = self.wrap(model, inner, scheduler=scheduler)
+        self.assert_error("invalid_argument", "already", optimizer.follow, scheduler, every=3)
+        for i in range(3):
+            step(model, optimizer, batch_of(i))
+        self.assert_error("invalid_argument", "every=3", scheduler.step)
+        optimizer = self.wrap(model, sgd(model))
+        optimizer.follow(scheduler := StepLR(optimizer.inner, 1, 0.5), every=3)
+        for i in range(7):
+            step(model, optimizer, batch_of(i))
+            if i % 3 == 2:
+                scheduler.step()
+        self.assertEqual(scheduler.get_last_lr(), [0.05 / 4])
+
+    @unittest.skipUnless(IS_CURRENT, "needs step hooks")
+    def test_stepping_the_inner_optimizer(self):
+        with self.wrap(small_model()) as optimizer:
+            self.assert_error("invalid_argument", "inner optimizer", optimizer.inner.step)
+        optimizer.inner.step()
+
+    def test_a_folder_and_an_invite(self):
+        with mock.patch.dict(os.environ, MOSHPIT_INVITE="moshpit1:x"), \
+                self.assertWarnsRegex(moshpit.TrainingWarning, "MOSHPIT_INVITE is ignored"):
+            self.wrap(small_model(), run=self.folder())
 
     def test_a_batch_size_without_the_accumulated_batches(self):
         model = small_model()
