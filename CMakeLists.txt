@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(moshpit VERSION 0.1.0 LANGUAGES CXX)
+project(moshpit VERSION 0.1.0 LANGUAGES NONE)  # cmake/dependencies.cmake enables C++
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -16,17 +16,12 @@ option(MOSHPIT_TORCH "Build the adapter for LibTorch, and with the program its m
 option(MOSHPIT_PYTHON "Build the Python package where pybind11 and NumPy are found" ${PROJECT_IS_TOP_LEVEL})
 set(MOSHPIT_SANITIZE "" CACHE STRING "Sanitizers to build with: 'address,undefined' or 'thread'")
 
+include(cmake/dependencies.cmake)
 include(cmake/compiler.cmake)
 include(cmake/unity.cmake)
 include(cmake/floor.cmake)
 
-find_package(OpenSSL 3 REQUIRED)
-find_package(Protobuf REQUIRED)
-find_package(Threads REQUIRED)
-find_package(fmt REQUIRED)
-find_package(hwy REQUIRED)
 if(MOSHPIT_TESTS)
-  find_package(GTest REQUIRED)
   enable_testing()
 endif()
 
@@ -63,6 +58,10 @@ add_subdirectory(models/data)
 add_subdirectory(models/mlp)
 add_subdirectory(models/torch)
 add_subdirectory(app)
+if(SKBUILD)
+  include(cmake/wheel.cmake)
+  return()
+endif()
 
 # Only the lab and the tests link the simulator.
 add_subdirectory(sim)

@@ -39,6 +39,8 @@ file(MAKE_DIRECTORY ${package})
 foreach(file ${files})
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${CMAKE_CURRENT_BINARY_DIR}/${file} SYMBOLIC)
 endforeach()
+# For `python -m moshpit`.
+file(CREATE_LINK ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${package}/bin SYMBOLIC)
 
 if(MOSHPIT_TESTS)
   set(tests averaging shared_folder folder_faults)

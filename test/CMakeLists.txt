@@ -131,6 +131,7 @@ if(NOT MOSHPIT_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_test(NAME embedding COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/embedding/embed ${CMAKE_BINARY_DIR}
                                   ${CMAKE_CXX_COMPILER})
   set_tests_properties(embedding PROPERTIES TIMEOUT ${patience})
+  add_test(NAME missing_packages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/wheel/missing_packages)
 endif()
 
 # Snippets in the documentation are the examples that are compiled and run.

@@ -43,12 +43,12 @@ int hand_over_to_lab(std::vector<std::string> arguments) {
   arguments.insert(arguments.begin(), "moshpit-lab");
   replace_process(lab, arguments);
   const char* const reason = std::strerror(errno);
-  return output.fail(
-      Error(ErrorCode::io,
-            fmt::format("'moshpit {}' needs the program moshpit-lab, which cannot be started ({}: "
-                        "{}). Run script/setup in a clone of moshpit: it builds both programs, "
-                        "which must stay in one folder.",
-                        arguments[1], lab, reason)));
+  return output.fail(Error(
+      ErrorCode::io,
+      fmt::format("'moshpit {0}' needs the program moshpit-lab, which cannot be started ({1}: "
+                  "{2}). pip does not install it. Run script/setup in a clone of moshpit, "
+                  "then 'build/release/bin/moshpit {0}'.",
+                  arguments[1], lab, reason)));
 }
 
 }  // namespace moshpit

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 #include <utility>
 
@@ -242,7 +243,7 @@ class LocalWork {
 // Lowers the priority of this thread, which trains, below that of the peer's: what other peers wait
 // for takes microseconds and comes first, also where there are more threads than cores.
 void yield_to_network() {
-  const auto thread = static_cast<id_t>(gettid());
+  const auto thread = static_cast<id_t>(syscall(SYS_gettid));  // gettid() needs glibc 2.30
   setpriority(PRIO_PROCESS, thread, getpriority(PRIO_PROCESS, thread) + 5);
 }
 

@@ -27,8 +27,9 @@ std::string torch_program() {
 
 Error not_there() {
   return Error(ErrorCode::invalid_argument,
-               "ResNet and ALBERT need LibTorch, and this moshpit was built without it. Run "
-               "'script/setup --torch', or use --model mlp.");
+               "ResNet and ALBERT need LibTorch, and this moshpit was built without it. Use "
+               "--model mlp, or run 'script/setup --torch' in a clone of moshpit and use its "
+               "build/release/bin/moshpit.");
 }
 
 }  // namespace

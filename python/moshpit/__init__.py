@@ -7,6 +7,7 @@ its optimizer, and a Trainer trains it together with the other peers.
 
 from typing import TYPE_CHECKING
 
+from moshpit import installation
 from moshpit._moshpit import (
     Checkpoint, LostPeer, MemberStatus, Peer, RoundReport, RunPlan, Snapshot, StepHandle,
     StepOutcome, StepReport, Trainer, load_newest_checkpoint, plan_for, save_checkpoint, steps_for)
@@ -27,6 +28,8 @@ __all__ = [
     "SharedFolder", "Snapshot", "StepHandle", "StepOutcome", "StepReport", "TorchModel",
     "TrainedModel", "Trainer", "TrainingWarning", "TransformersCallback", "load_newest_checkpoint",
     "load_state_dict", "plan_for", "save_checkpoint", "steps_for"]
+
+installation.warn_about_shared_files()
 
 
 class Error(Exception):
