@@ -3,6 +3,8 @@
 
 Both use a cosine schedule, clipping, and fp16 with loss scaling. Two peers start, a third joins at
 40 % of the run, and the first is killed at 70 %. Exits with 1 if the mean losses are 1 % apart.
+Peers finish the batch that they are in when the target is reached, so the single process gets the
+number of samples that their steps really had on average.
 """
 
 import argparse
@@ -55,12 +57,12 @@ def backward(model: Gpt, scaler: torch.amp.GradScaler, batch: torch.Tensor) -> N
     scaler.scale(loss).backward()
 
 
-def alone(book: Book, seed: int, options: argparse.Namespace, results: Any) -> None:
+def alone(book: Book, seed: int, steps: int, batch: int, results: Any) -> None:
     model, optimizer, scaler = fresh(book, seed)
-    scheduler = CosineAnnealingLR(optimizer, options.steps)
+    scheduler = CosineAnnealingLR(optimizer, steps)
     generator = torch.Generator().manual_seed(seed)
-    for _ in range(options.steps):
-        backward(model, scaler, book.batch(options.total_batch, generator))
+    for _ in range(steps):
+        backward(model, scaler, book.batch(batch, generator))
         scaler.unscale_(optimizer)
         torch.nn.utils.clip_grad_norm_(model.parameters(), MAX_NORM)
         scaler.step(optimizer)
@@ -108,10 +110,11 @@ def compare(book: Book, seed: int, options: argparse.Namespace) -> tuple[float, 
     together, also_together = results.get(), results.get()
     if together != also_together:
         sys.exit("The peers ended with different models.")
-    forking.Process(target=alone, args=(book, seed, options, results)).start()
+    batch = round(sum(samples) / options.steps)
+    forking.Process(target=alone, args=(book, seed, options.steps, batch, results)).start()
     single = results.get()
     print(f"seed {seed}: one process {single:.4f}, peers {together:.4f} "
-          f"({together / single - 1:+.2%}), with {sum(samples) / options.steps:.0f} samples a step "
+          f"({together / single - 1:+.2%}), with {batch} samples a step "
           f"for a target of {options.total_batch}", flush=True)
     return single, together
 

@@ -12,8 +12,12 @@ import sys
 import tempfile
 import unittest
 
+import huggingface_hub
+import transformers
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TIMEOUT = 400
+PRETRAINED = "distilbert/distilgpt2"
 
 
 class Examples(unittest.TestCase):
@@ -77,11 +81,14 @@ class Examples(unittest.TestCase):
 
     def test_transformers_with_and_without_lora(self):
         try:
-            import huggingface_hub
-            huggingface_hub.hf_hub_download("distilbert/distilgpt2", "model.safetensors")
+            huggingface_hub.hf_hub_download(PRETRAINED, "model.safetensors")
         except OSError:
             self.skipTest("Hugging Face cannot be reached")
-        for options in (["--lora", "--steps", "10"], ["--steps", "4"]):
+        small = self.folder / "small"  # all weights of the pretrained model take minutes
+        transformers.AutoTokenizer.from_pretrained(PRETRAINED).save_pretrained(small)
+        config = transformers.GPT2Config(n_embd=16, n_layer=1, n_head=2)
+        transformers.GPT2LMHeadModel(config).save_pretrained(small)
+        for options in (["--lora", "--steps", "10"], ["--model", small, "--steps", "10"]):
             with self.subTest(options):
                 command = [ROOT / "examples" / "06_transformers.py", ROOT / "LICENSE", *options,
                            "--run", tempfile.mkdtemp(dir=self.folder), "--min-peers", "2"]
