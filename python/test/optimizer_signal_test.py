@@ -85,7 +85,7 @@ class Sigterm(OptimizerRuns):
         folder = self.folder()
         _, stopped = self.fork(stop_at, 0, folder, "outer").result()
         began, count, _ = self.fork(replace, folder, "outer").result()
-        self.assertEqual((began, count), (stopped, 0))
+        self.assertEqual((began, began[0], count), (stopped, STEPS, 0))
 
     def test_a_script_that_makes_no_step_is_stopped_too(self):
         def evaluate_for_ever():

@@ -89,7 +89,8 @@ class Alone(OptimizerRuns):
                               max_grad_norm=0.5, scheduler=lambda one: CosineAnnealingLR(one, 3))
         inner, = sgd(plain)
         schedule = CosineAnnealingLR(inner, 3)
-        while not optimizer.finished:
+        for _ in range(3):
+            self.assertFalse(optimizer.finished)
             before, batches = optimizer.steps_done, []
             while optimizer.steps_done == before:
                 batches.append(batch_of(before, len(batches)))
@@ -241,7 +242,7 @@ class OnADevice(OptimizerRuns):
         with Reads() as reads, mock.patch.multiple(torch.Tensor, cpu=refuse, numpy=refuse):
             for i in range(7):
                 step(model, optimizer, batch_of(i))
-        self.assertEqual(reads.count, 0)
+        self.assertEqual((optimizer.steps_done, reads.count), (7, 0))
 
     def test_a_bad_batch_costs_no_other_work(self):
         model = small_model()
