@@ -15,11 +15,15 @@ namespace moshpit {
 // Frames that share the line end together, so that a window of one such burst may see twice what it
 // carries. One of two bursts does not; but it has more of the pauses in it in which all wait for
 // somebody slow: where it saw less than half, the other one counts.
+//
+// Over a long path, acknowledgements and repaired losses come in bunches of up to a round trip. So
+// the longer window also lasts several round trips.
 class PeakRate {
  public:
   // `burst`: the bytes of frames that may end together.
-  explicit PeakRate(Time start, std::uint64_t burst = 0)
-      : short_(start, std::max(shortest, burst)), long_(start, std::max(shortest, 2 * burst)) {}
+  explicit PeakRate(Time start, std::uint64_t burst = 0, Duration round_trip = {})
+      : short_(start, std::max(shortest, burst), window),
+        long_(start, std::max(shortest, 2 * burst), std::max(window, round_trips * round_trip)) {}
 
   // What has passed so far, in whatever time, says nothing.
   void restart(std::uint64_t total, Time now) {
@@ -41,11 +45,14 @@ class PeakRate {
  private:
   // Long enough that the pauses of a scheduler are in it.
   static constexpr Duration window = std::chrono::milliseconds(50);
+  // One bunch then adds at most a quarter, and shares ignore differences of 30 %.
+  static constexpr int round_trips = 4;
   static constexpr std::uint64_t shortest = 256u << 10;
 
   // Of so many bytes at least, one after the other.
   struct Windows {
-    Windows(Time start, std::uint64_t at_least) : least(at_least), since(start) {}
+    Windows(Time start, std::uint64_t at_least, Duration lasting)
+        : least(at_least), briefest(lasting), since(start) {}
     void restart(std::uint64_t total, Time now) {
       before = total;
       since = now;
@@ -53,12 +60,13 @@ class PeakRate {
     void moved(std::uint64_t total, Time now) {
       const std::uint64_t bytes = total - before;
       const Duration duration = now - since;
-      if (bytes < least || duration < window) return;
+      if (bytes < least || duration < briefest) return;
       best = std::max(best, static_cast<double>(bytes) / seconds(duration));
       restart(total, now);
     }
 
     std::uint64_t least;
+    Duration briefest;
     Time since;
     std::uint64_t before = 0;
     double best = 0;

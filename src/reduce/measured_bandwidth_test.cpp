@@ -58,6 +58,20 @@ TEST(PeakRate, FramesThatEndTogetherMakeNoFasterLine) {
   }
 }
 
+// The line carries 10 MB/s. Every half second, what it carried in one round trip is reported late.
+TEST(PeakRate, ABunchOfOneRoundTripHardlyCounts) {
+  for (const Duration round_trip : {0ms, 50ms}) {
+    PeakRate rate(Time{}, 0, round_trip);
+    for (std::uint64_t time = 10; time <= 3000; time += 10) {
+      const std::uint64_t phase = time % 500;
+      const std::uint64_t late = phase > 30 && phase <= 80 ? phase - 30 : 0;
+      rate.moved((time - late) * 10'000, Time{} + std::chrono::milliseconds(time));
+    }
+    EXPECT_GT(rate.bytes_per_second(), 9.9e6);
+    EXPECT_EQ(rate.bytes_per_second() < 13e6, round_trip > 0ms) << rate.bytes_per_second();
+  }
+}
+
 TEST(PeakRate, WhatCameBeforeCountsNothing) {
   PeakRate rate(Time{});
   rate.moved(16u << 20, Time{} + 1ms);

@@ -9,6 +9,14 @@ namespace {
 // At the lines: many times in a window of PeakRate, and seldom enough to cost nothing.
 constexpr Duration between_looks = std::chrono::milliseconds(5);
 
+Duration longest_round_trip(const Network& network, const Group& group) {
+  Duration longest{0};
+  for (const Contact& member : group.members) {
+    longest = std::max(longest, network.round_trip(member.id).value_or(Duration{0}));
+  }
+  return longest;
+}
+
 }  // namespace
 
 RoundTraffic::RoundTraffic(Network& network, const Group& group, std::uint64_t burst)
@@ -16,8 +24,8 @@ RoundTraffic::RoundTraffic(Network& network, const Group& group, std::uint64_t b
       group_(group),
       start_(network.loop().now()),
       lines_(group.size()),
-      up_(start_, on_the_wire(burst)),
-      down_(start_, on_the_wire(burst)) {}
+      up_(start_, on_the_wire(burst), longest_round_trip(network, group)),
+      down_(start_, on_the_wire(burst), longest_round_trip(network, group)) {}
 
 void RoundTraffic::begin(std::uint64_t chunk_bytes_received) {
   down_.restart(on_the_wire(chunk_bytes_received), start_);
@@ -41,7 +49,7 @@ void RoundTraffic::came(std::size_t from, std::size_t bytes, std::uint64_t chunk
 // are looked at in one moment: what has arrived on one since it was looked at last would seem to
 // have come at once.
 void RoundTraffic::measure_up() {
-  const Time now = network_.loop().now();
+  const Time now = network_.loop().this_instant();
   if (now < measured_ + between_looks) return;
   measured_ = now;
   std::uint64_t arrived = 0;
