@@ -35,6 +35,7 @@ FrameReader::Room FrameReader::room() {
 void FrameReader::filled(std::size_t bytes) {
   const std::size_t in_frame = std::min(bytes, std::exchange(room_in_frame_, 0));
   here_ += in_frame;
+  position_ += bytes;
   MOSHPIT_ASSERT(bytes - in_frame <= room_behind_);
   unread_.shrink(std::exchange(room_behind_, 0) - (bytes - in_frame));
   advance();
@@ -127,6 +128,7 @@ std::span<const ByteView> FrameQueue::take(std::size_t limit) {
   std::size_t taken = 0;
   while (taken < limit && (is_unfinished() || begin())) taken += continue_frame(limit - taken);
   size_ -= taken;
+  position_ += taken;
   return pieces_;
 }
 

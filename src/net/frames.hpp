@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <optional>
 #include <span>
@@ -57,6 +58,9 @@ class FrameReader {
   // when nobody takes frames.
   std::size_t unread() const { return whole_bytes_ + unread_.size(); }
 
+  // How many bytes of the stream have come.
+  std::uint64_t position() const { return position_; }
+
  private:
   std::size_t missing() const { return length_ ? *length_ - here_ : 0; }
   bool claims_too_much() const;
@@ -74,6 +78,7 @@ class FrameReader {
   Buffer unread_;                      // part of a header, or all since a length above the limit
   std::size_t room_in_frame_ = 0;      // that was given and is not filled yet
   std::size_t room_behind_ = 0;
+  std::uint64_t position_ = 0;
 };
 
 class FrameQueue {
@@ -84,6 +89,8 @@ class FrameQueue {
   // Bytes on the stream, headers included, that are still to be taken.
   std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
+  // How many bytes of the stream have been taken.
+  std::uint64_t position() const { return position_; }
   // Whether control frames wait, for one that has begun or for the system.
   bool holds_control() const { return !control_.empty(); }
   void clear();
@@ -113,6 +120,7 @@ class FrameQueue {
   std::deque<Item> begun_;  // those that the pieces lie in; only the last may be unfinished
   std::size_t sent_ = 0;    // bytes of the last of them
   std::size_t size_ = 0;
+  std::uint64_t position_ = 0;
   std::vector<ByteView> pieces_;
 };
 

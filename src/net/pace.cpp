@@ -54,6 +54,7 @@ void Pace::see(const LineLook& look, Time now) {
   // One link alone may be delayed, and lose something, at its other end.
   const Duration queue = look.busy > 1 ? look.queue : Duration{0};
   if (loses && now >= lossy_until_) lost(queue, now);
+  if (queue > usual_queue) begun_ = true;
   if (!begun_ || (look.busy == 0 && !look.waited)) return;
   wanted_queue_ = std::min(usual_queue, longer(wanted_queue_, forgetting));
   free_looks_ = queue < wanted_queue_ / 4 ? free_looks_ + 1 : 0;

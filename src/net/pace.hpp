@@ -5,8 +5,8 @@
 // rate of their common line: what is known of a way is shared by the connections of a host, as in
 // RFC 3124. A peer knows two things of its line: what arrives, and how long the queue in front of
 // it is, because that delays all links alike. The pace is what arrived at best, a little more while
-// there is no queue, and less while there is a long one. Until much is lost there is none: TCP
-// alone is the fastest on a line that nobody fills.
+// there is no queue, and less while there is a long one. Until there is a queue or much is lost,
+// there is none: TCP alone is the fastest on a line that nobody fills.
 #pragma once
 
 #include <cstddef>

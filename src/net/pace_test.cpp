@@ -110,6 +110,14 @@ TEST(Pace, FillsALineAndLosesNothing) {
   }
 }
 
+TEST(Pace, ALongQueueIsKeptShortBeforeAnythingIsLost) {
+  Line line(12.5e6, 100, 0.05);
+  line.run(3);
+  line.run(10);
+  EXPECT_GT(line.used(), 0.97);
+  EXPECT_LT(line.queued(), 0.1);
+}
+
 TEST(Pace, ALineThatLosesBeforeItIsSeenToBeFullIsNearlyFilled) {
   Line line(2.5e6, 0.01, 0.05);
   line.run(20);

@@ -110,24 +110,24 @@ Task<Result<void>> connect(Loop& loop, tcp::socket& socket, tcp::endpoint endpoi
   co_return Result<void>();
 }
 
-// Requires: the socket and the session outlive the task, which moves them into the link.
-Task<Dialled> dial_endpoint(Loop& loop, tcp::socket& socket, tcp::endpoint endpoint,
-                            TlsSession& session, const LinkTerms& terms, Time deadline) {
-  const auto connected = co_await connect(loop, socket, endpoint, deadline);
-  if (!connected) co_return connected.error();
-  TlsStream stream(loop, std::move(socket), std::move(session));
-  const auto proven = co_await stream.shake_hands(deadline);
-  if (!proven) co_return proven.error();
-  std::unique_ptr<Link> link = std::make_unique<TcpLink>(std::move(stream), terms);
-  co_return std::move(link);
-}
-
 // What the attempts that are left may have each, so that a silent one leaves time for the others.
 Time share_of(Time now, Time deadline, std::size_t attempts) {
   return now + (deadline - now) / static_cast<std::int64_t>(attempts);
 }
 
 }  // namespace
+
+Task<Result<std::unique_ptr<TlsStream>>> dial_stream(Loop& loop, asio::io_context& context,
+                                                     tcp::endpoint endpoint, TlsSession& session,
+                                                     Time deadline) {
+  tcp::socket socket(context);
+  const auto connected = co_await connect(loop, socket, endpoint, deadline);
+  if (!connected) co_return connected.error();
+  auto stream = std::make_unique<TlsStream>(loop, std::move(socket), std::move(session));
+  const auto proven = co_await stream->shake_hands(deadline);
+  if (!proven) co_return proven.error();
+  co_return std::move(stream);
+}
 
 Task<Dialled> dial_address(Loop& loop, asio::io_context& context, LinkTerms terms, Address address,
                            std::optional<PeerId> expected, Time deadline) {
@@ -136,12 +136,14 @@ Task<Dialled> dial_address(Loop& loop, asio::io_context& context, LinkTerms term
   deadline += loop.now() - asked;
   Dialled outcome = unreachable(address, "the host name cannot be resolved (DNS)");
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
-    tcp::socket socket(context);
     TlsSession session(terms.tls, TlsRole::dialler, expected);
     const tcp::endpoint endpoint = endpoints[i];
     const Time until = share_of(loop.now(), deadline, endpoints.size() - i);
-    auto attempt = co_await dial_endpoint(loop, socket, endpoint, session, terms, until);
-    if (attempt) co_return std::move(attempt);
+    auto attempt = co_await dial_stream(loop, context, endpoint, session, until);
+    if (attempt) {
+      std::unique_ptr<Link> link = std::make_unique<TcpLink>(std::move(**attempt), terms);
+      co_return std::move(link);
+    }
     outcome = blame(address, attempt.error());
     if (outcome.error().code() == ErrorCode::refused) break;  // somebody did answer
   }

@@ -23,4 +23,10 @@ Task<Result<std::unique_ptr<Link>>> dial_address(Loop& loop, asio::io_context& c
                                                  LinkTerms terms, Address address,
                                                  std::optional<PeerId> expected, Time deadline);
 
+// One connection, whose peer is proven. Requires: the session outlives the task, which moves it
+// into the stream.
+Task<Result<std::unique_ptr<TlsStream>>> dial_stream(Loop& loop, asio::io_context& context,
+                                                     asio::ip::tcp::endpoint endpoint,
+                                                     TlsSession& session, Time deadline);
+
 }  // namespace moshpit

@@ -9,9 +9,6 @@
 namespace moshpit {
 namespace {
 
-// How much plaintext may wait for a receiver before reading pauses: what a few reads bring.
-constexpr std::size_t read_ahead_limit = 256 * 1024;
-
 // So much is read at most when the system says that there is something: to be told takes longer
 // than to read a frame, and others wait meanwhile.
 constexpr std::size_t read_at_once = 256 * 1024;
@@ -46,18 +43,29 @@ constexpr Duration between_window_probes = std::chrono::seconds(2);
 // a deadline.
 constexpr std::optional<Time> no_deadline;
 
+bool is_acknowledged_on(TlsStream& stream) {
+  const auto progress = progress_of(stream.descriptor());
+  if (!progress) return false;
+  return stream.on_its_way() == 0 || progress->since_acknowledged < between_window_probes;
+}
+
 }  // namespace
 
 TcpLink::TcpLink(TlsStream stream, const LinkTerms& terms)
     : real_(terms.loop),
       loop_(real_.loop()),
+      tls_(terms.tls),
       stream_(std::move(stream)),
       bandwidth_(terms.bandwidth),
       arrived_(loop_),
       room_(loop_),
       outgoing_(loop_),
       progress_(loop_),
+      striping_(loop_),
       loops_(loop_) {
+  const auto progress = progress_of(stream_.descriptor());
+  is_far_ = progress && progress->is_far();
+  has_bbr_ = is_far_ && use_bbr(stream_.descriptor());
   share_the_line();
   stream_.keep_unsent(unsent_at_first);
   stream_.read_what_is_here(reader_);
@@ -67,7 +75,12 @@ TcpLink::TcpLink(TlsStream stream, const LinkTerms& terms)
   loops_.spawn(write_loop());
 }
 
-TcpLink::~TcpLink() { leave_the_line(); }
+TcpLink::~TcpLink() {
+  leave_the_line();
+  bandwidth_.parallel_connections -= parallel_.size();
+  if (is_member_ && stream_.session().role() == TlsRole::listener)
+    bandwidth_.accepted.erase(name());
+}
 
 void TcpLink::share_the_line() {
   bandwidth_.up.add(stream_.descriptor());
@@ -76,10 +89,15 @@ void TcpLink::share_the_line() {
   stream_.take_in_at_most(std::max(ahead, least_taken_in));
 }
 
-void TcpLink::leave_the_line() { bandwidth_.up.remove(stream_.descriptor()); }
+void TcpLink::leave_the_line() {
+  bandwidth_.up.remove(stream_.descriptor());
+  for (Parallel& one : parallel_) bandwidth_.up.remove(one.stream.descriptor());
+}
 
 void TcpLink::set_frame_limit(std::size_t bytes) {
   reader_.set_limit(bytes);
+  is_member_ = true;
+  if (stream_.session().role() == TlsRole::listener) bandwidth_.accepted[name()] = this;
   arrived_.set();
 }
 
@@ -104,7 +122,13 @@ Task<std::optional<Bytes>> TcpLink::receive() {
 }
 
 std::optional<Bytes> TcpLink::next_frame() {
-  std::optional<Bytes> frame = reader_.take();
+  std::optional<Bytes> frame;
+  while (true) {
+    if (!parallel_.empty()) merge_stripes();
+    frame = reader_.take();
+    if (frame != binding()) break;
+    ask_for_connections();
+  }
   if (!frame && reader_.too_large()) close();
   if (reader_.unread() < read_ahead_limit) room_.set();
   return frame;
@@ -125,7 +149,7 @@ Task<bool> TcpLink::drained(std::size_t bytes, Time deadline) {
 
 Task<> TcpLink::read_loop() {
   bool open = true;
-  while (open && !closed_) {
+  while (open && !closed_ && !first_has_ended_) {
     co_await room_.wait();  // no deadline: receive() and close() end it
     const bool came = co_await stream_.readable(no_deadline);
     open = came;
@@ -139,9 +163,23 @@ Task<> TcpLink::read_loop() {
 Time TcpLink::last_moved() const { return std::max(moved_, std::min(loop_.now(), next_read_)); }
 
 bool TcpLink::is_acknowledged() {
-  const auto progress = progress_of(stream_.descriptor());
-  if (!progress) return false;
-  return stream_.on_its_way() == 0 || progress->since_acknowledged < between_window_probes;
+  return is_acknowledged_on(stream_) && std::ranges::all_of(parallel_, [](Parallel& one) {
+           return one.has_ended || is_acknowledged_on(one.stream);
+         });
+}
+
+std::optional<std::size_t> TcpLink::on_its_way() {
+  std::size_t bytes = backlog() + not_arrived(stream_);
+  for (Parallel& one : parallel_) bytes += not_arrived(one.stream);
+  return bytes;
+}
+
+// What arrives behind a lost packet counts at once. Otherwise it would all seem to arrive with the
+// retransmission, and the line would be measured at several times its speed.
+std::size_t TcpLink::not_arrived(TlsStream& stream) const {
+  const std::size_t held = stream.on_its_way();
+  const auto progress = is_far_ && held > 0 ? progress_of(stream.descriptor()) : std::nullopt;
+  return held - std::min(held, progress ? progress->behind_a_loss : 0);
 }
 
 // Until there is no more, or enough.
@@ -157,13 +195,14 @@ std::size_t TcpLink::take_in() {
   if (stream_.received() > before) moved_ = loop_.now();
   if (reader_.unread() >= read_ahead_limit) room_.reset();
   arrived_.set();
-  if (!size) close();
+  first_has_ended_ = !size;
+  if (first_has_ended_) connection_ended();
   return all;
 }
 
 Task<> TcpLink::write_loop() {
   bool sound = true;
-  while (sound && !mute_) {
+  while (sound && !mute_ && !can_send_stripes()) {
     co_await outgoing_.wait();  // no deadline: send() and close() end it
     if (!stream_.has_room()) co_await stream_.writable(no_deadline);
     const Time turn = turn_to_write();
@@ -176,18 +215,39 @@ Task<> TcpLink::write_loop() {
     sound = sent;
     batch_sent(sound);
   }
+  if (!mute_) striping_.set();
+}
+
+// What the system has taken cannot be overtaken or moved to another connection. Over a long path
+// the congestion window says how much it needs.
+std::size_t TcpLink::size_batch() {
+  const auto progress = is_far_ ? progress_of(stream_.descriptor()) : std::nullopt;
+  if (!progress) {
+    stream_.keep_unsent(speed_.is_fast() ? unsent_if_fast : unsent_at_first);
+    return speed_.is_fast() ? largest_batch : smallest_batch;
+  }
+  if (!has_bbr_ && shortfall_.begins(*progress, loop_.now())) use_parallel_connections();
+  // Where round trips are short, a batch must still last until a busy loop comes back.
+  const double windows = seconds(batch_time) / seconds(std::max(progress->round_trip, batch_time));
+  const auto lasting = static_cast<std::size_t>(windows * static_cast<double>(progress->window));
+  const std::size_t batch =
+      std::clamp(std::max(progress->batch(), lasting), smallest_batch, largest_batch);
+  stream_.keep_unsent(batch);
+  return batch;
 }
 
 // What comes meanwhile and overtakes the rest of the queue shares the turn.
 Time TcpLink::turn_to_write() {
   speed_.begins(loop_.now());
-  batch_size_ = speed_.is_fast() ? largest_batch : smallest_batch;
+  batch_size_ = size_batch();
   Uplink& line = bandwidth_.up;
   const int socket = stream_.descriptor();
   line.watch(loop_.now());
   batch_size_ = std::max(line.within(socket, batch_time, batch_size_), smallest_turn);
   const std::size_t size = std::min(queue_.size(), batch_size_);
-  return line.reserve(socket, size, loop_.now());
+  const Time turn = line.reserve(socket, size, loop_.now());
+  if (turn > loop_.now()) shortfall_.rest();
+  return turn;
 }
 
 void TcpLink::begin_batch(Fulfilment<bool> encrypted) {
@@ -201,26 +261,29 @@ void TcpLink::begin_batch(Fulfilment<bool> encrypted) {
   errand_.emplace(real_, work, std::move(encrypted));
 }
 
-// A broken stream is closed by the read loop, after what the other side sent before it broke.
 void TcpLink::batch_sent(bool sound) {
-  if (in_flight_ > 0 && queue_.holds_control()) moved_ = loop_.now();
-  const bool was_fast = speed_.is_fast();
-  speed_.took(std::exchange(in_flight_, 0), loop_.now());
-  if (speed_.is_fast() != was_fast) {
-    stream_.keep_unsent(speed_.is_fast() ? unsent_if_fast : unsent_at_first);
-  }
-  if (!sound) return stop_sending();
+  speed_.took(in_flight_, loop_.now());
+  handed_over(in_flight_, sound);
+}
+
+// A broken stream is closed by the read loop, after what the other side sent before it broke.
+void TcpLink::handed_over(std::size_t bytes, bool sound) {
+  if (!sound || mute_) return stop_sending();
+  if (bytes > 0 && queue_.holds_control()) moved_ = loop_.now();
+  in_flight_ -= bytes;
   queue_.let_go();
   if (queue_.empty()) {
     outgoing_.reset();
     speed_.rests();
+    shortfall_.rest();
   }
   progress_.set();
 }
 
 // The line is slow, or this peer limits what it takes of it.
 bool TcpLink::reads_slowly() const {
-  return reader_.is_amid_a_frame() || bandwidth_.down.is_behind(loop_.now());
+  return reader_.is_amid_a_frame() || merger_.is_waiting() ||
+         bandwidth_.down.is_behind(loop_.now());
 }
 
 void TcpLink::stop_sending() {
@@ -236,6 +299,10 @@ void TcpLink::close() {
   stop_sending();
   leave_the_line();
   stream_.close();
+  for (Parallel& one : parallel_) {
+    one.stream.close();
+    one.room.set();
+  }
   arrived_.set();
   room_.set();
   outgoing_.set();

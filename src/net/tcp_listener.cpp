@@ -177,6 +177,12 @@ Task<> TcpListener::admit(tcp::socket socket) {
 }
 
 void TcpListener::hand_out(TlsStream stream) {
+  if (const std::string& name = stream.session().joins(); !name.empty()) {
+    const auto& links = terms_.bandwidth.accepted;
+    const auto named = links.find(name);
+    if (named != links.end()) named->second->add_connection(std::move(stream));
+    return;
+  }
   if (links_.size() >= guest_limit()) return;
   links_.put(std::make_unique<TcpLink>(std::move(stream), terms_));
 }

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <linux/tcp.h>  // newer than <netinet/tcp.h>, and not to be included beside it
 #include <netinet/in.h>
+#include <string_view>
 #include <sys/socket.h>
 
 namespace moshpit {
@@ -16,13 +17,20 @@ std::optional<TcpProgress> progress_of(int socket) {
   if (is_older || info.tcpi_min_rtt == ~__u32{0}) return std::nullopt;
   TcpProgress progress;
   progress.sent = info.tcpi_bytes_sent - info.tcpi_bytes_retrans;
-  progress.delivered = info.tcpi_bytes_acked + std::uint64_t{info.tcpi_sacked} * info.tcpi_snd_mss;
+  progress.behind_a_loss = std::size_t{info.tcpi_sacked} * info.tcpi_snd_mss;
+  progress.delivered = info.tcpi_bytes_acked + progress.behind_a_loss;
   progress.resent = info.tcpi_bytes_retrans;
   progress.in_flight = info.tcpi_unacked > 0;
   progress.round_trip = std::chrono::microseconds(info.tcpi_rtt);
   progress.shortest_round_trip = std::chrono::microseconds(info.tcpi_min_rtt);
   progress.since_acknowledged = std::chrono::milliseconds(info.tcpi_last_ack_recv);
+  progress.window = std::size_t{info.tcpi_snd_cwnd} * info.tcpi_snd_mss;
   return progress;
+}
+
+bool use_bbr(int socket) {
+  constexpr std::string_view wanted = "bbr";
+  return ::setsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, wanted.data(), wanted.size()) == 0;
 }
 
 }  // namespace moshpit

@@ -174,8 +174,9 @@ TlsContext::TlsContext(const TlsContext& other)
   SSL_CTX_up_ref(context_.get());
 }
 
-TlsSession::TlsSession(const TlsContext& context, TlsRole role, std::optional<PeerId> expected)
-    : cover_(context.cover_), handshake_(std::make_unique<Handshake>()) {
+TlsSession::TlsSession(const TlsContext& context, TlsRole role, std::optional<PeerId> expected,
+                       const std::string& joins)
+    : cover_(context.cover_), role_(role), handshake_(std::make_unique<Handshake>()) {
   handshake_->cover = cover_;
   handshake_->expected = expected;
   handshake_->ssl.reset(SSL_new(context.context_.get()));
@@ -188,6 +189,7 @@ TlsSession::TlsSession(const TlsContext& context, TlsRole role, std::optional<Pe
   if (role == TlsRole::listener) {
     SSL_set_accept_state(ssl);
   } else {
+    if (!joins.empty()) SSL_set_tlsext_host_name(ssl, joins.c_str());
     SSL_set_connect_state(ssl);
     shake_hands();
   }
@@ -255,6 +257,7 @@ void TlsSession::opened() {
       ssl, reinterpret_cast<unsigned char*>(binding_.data()), binding_.size(), binding_label.data(),
       binding_label.size(), nullptr, 0, 0);
   MOSHPIT_ASSERT(done == 1);
+  if (const char* name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name)) joins_ = name;
   take_keys();
   move_out_of(SSL_get_rbio(ssl), in_);  // it takes no byte beyond its own
   state_ = State::open;

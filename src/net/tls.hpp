@@ -49,14 +49,17 @@ enum class TlsRole { dialler, listener };
 
 class TlsSession {
  public:
-  // If `expected` is given, only the peer with that id is talked to.
-  TlsSession(const TlsContext& context, TlsRole role, std::optional<PeerId> expected);
+  // If `expected` is given, only the peer with that id is talked to. A dialler may name the link
+  // that this connection is to join; the name travels as the TLS server name (SNI).
+  TlsSession(const TlsContext& context, TlsRole role, std::optional<PeerId> expected,
+             const std::string& joins = {});
   TlsSession(TlsSession&& other) noexcept;
   TlsSession& operator=(TlsSession&& other) noexcept;
   ~TlsSession();
 
   enum class State { handshaking, open, closed, failed };
   State state() const { return state_; }
+  TlsRole role() const { return role_; }
   // Open, and nothing is encrypted: what is on its way may pass the session by, once what has been
   // fed is out.
   bool is_bare() const;
@@ -85,6 +88,8 @@ class TlsSession {
   const PeerId& peer() const { return *peer_; }
   // 32 bytes that both sides of this session know and nobody else does (RFC 8446, section 7.5).
   const Bytes& binding() const { return binding_; }
+  // The link that the dialler has named; empty for a new link.
+  const std::string& joins() const { return joins_; }
 
   // Encrypts with a new key from here on. write() does it by itself in time. Requires: state() ==
   // open, not bare.
@@ -102,6 +107,8 @@ class TlsSession {
   void fail(std::string why);
 
   Cover cover_;
+  TlsRole role_;
+  std::string joins_;
   State state_ = State::handshaking;
   std::unique_ptr<Handshake> handshake_;  // until it is done
   std::unique_ptr<RecordWriter> writer_;

@@ -53,7 +53,8 @@ std::string text_of(const asio::ip::tcp::endpoint& endpoint) {
 TlsStream::TlsStream(Loop& loop, asio::ip::tcp::socket socket, TlsSession session)
     : loop_(loop), socket_(std::move(socket)), session_(std::move(session)) {
   std::error_code problem;  // the other side may be gone already: then reading says so
-  remote_ = text_of(socket_.remote_endpoint(problem));
+  endpoint_ = socket_.remote_endpoint(problem);
+  remote_ = text_of(endpoint_);
   socket_.non_blocking(true, problem);
   tune(socket_.native_handle());
 }
@@ -205,11 +206,17 @@ void TlsStream::send_pieces(std::error_code& problem) {
 }
 
 void TlsStream::keep_unsent(std::size_t bytes) {
+  if (std::exchange(unsent_limit_, bytes) == bytes) return;
   set_option(socket_.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
 }
 
 void TlsStream::take_in_at_most(std::size_t bytes) {
   set_option(socket_.native_handle(), SOL_SOCKET, SO_RCVBUF, static_cast<int>(bytes));
+}
+
+void TlsStream::end_sending() {
+  std::error_code ignored;  // then it has ended already
+  socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
 }
 
 void TlsStream::close() {

@@ -38,6 +38,7 @@ class TlsStream {
   TlsSession& session() { return session_; }
   const TlsSession& session() const { return session_; }
   const std::string& remote() const { return remote_; }
+  const asio::ip::tcp::endpoint& endpoint() const { return endpoint_; }  // the other side's
   int descriptor() { return socket_.native_handle(); }  // of the socket; -1 once it is closed
 
   // Errors: refused if the other side is not who it should be or no moshpit peer, unreachable if it
@@ -84,6 +85,9 @@ class TlsStream {
   // Bytes that the system may hold here unread: then TCP makes the other side wait.
   void take_in_at_most(std::size_t bytes);
 
+  // The other side reads the end of the stream after what the system has taken. Reading goes on.
+  void end_sending();
+
   // Whoever waits is told.
   void close();
 
@@ -99,7 +103,9 @@ class TlsStream {
   Loop& loop_;
   asio::ip::tcp::socket socket_;
   TlsSession session_;
+  asio::ip::tcp::endpoint endpoint_;
   std::string remote_;
+  std::size_t unsent_limit_ = 0;
   std::uint64_t received_ = 0;
   std::size_t handed_over_ = 0;   // of the session's ciphertext: how much is with the system
   std::vector<ByteView> pieces_;  // that are sent as they are, once the ciphertext is out

@@ -1,15 +1,10 @@
 #include "net/uplink.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace moshpit {
 namespace {
-
-// Within a building or a data centre queues are too short to be seen, TCP finds its rate at once,
-// and another line leads there than to the others.
-constexpr Duration long_round_trip = std::chrono::milliseconds(5);
 
 // Bytes from one look to the next. The round trip of a link that carries less says little of the
 // line.
@@ -53,7 +48,7 @@ LineLook Uplink::look() {
 
 void Uplink::look_at(Connection& link, const TcpProgress& now, LineLook& line) const {
   const TcpProgress before = std::exchange(link.progress, now);
-  link.is_far = now.shortest_round_trip >= long_round_trip;
+  link.is_far = now.is_far();
   if (!link.is_far) return;
   const std::uint64_t delivered = now.delivered - std::min(now.delivered, before.delivered);
   line.sent += now.sent - std::min(now.sent, before.sent);

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "moshpit/bandwidth_limit.hpp"
@@ -54,6 +55,8 @@ class Uplink {
   std::map<int, Connection> links_;
 };
 
+class TcpLink;
+
 // What all links of a peer share.
 struct Bandwidth {
   explicit Bandwidth(BandwidthLimit line) : limit(line), up(line.up), down(line.down) {}
@@ -61,6 +64,8 @@ struct Bandwidth {
   BandwidthLimit limit;
   Uplink up;
   TokenBucket down;
+  std::size_t parallel_connections = 0;
+  std::map<std::string, TcpLink*> accepted;  // by name: the links that connections may join
 };
 
 }  // namespace moshpit
