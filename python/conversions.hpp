@@ -92,7 +92,7 @@ struct Words<TrainingMode> {
 };
 template <>
 struct Words<Codec> {
-  static constexpr std::array<std::string_view, 4> names = {"fp32", "fp16", "bf16", "int8"};
+  static constexpr std::array<std::string_view, 5> names = {"fp32", "fp16", "bf16", "int8", "int4"};
 };
 template <>
 struct Words<RoundOutcome> {

@@ -145,9 +145,9 @@ Every field below is also a keyword argument. Durations are in seconds.)")
       .def_readwrite("seed", &RunPlan::seed, "A random seed that all peers receive.")
       .def_readwrite("weight_limit", &RunPlan::weight_limit,
                      "The largest averaging weight that a peer accepts.")
-      .def_readwrite(
-          "codec", &RunPlan::codec,
-          "The compression of the values that are sent: \"fp32\", \"fp16\", \"bf16\" or \"int8\".")
+      .def_readwrite("codec", &RunPlan::codec,
+                     "The compression of the values that are sent: \"fp32\", \"fp16\", \"bf16\", "
+                     "\"int8\" or \"int4\".")
       .def_readwrite("state_codec", &RunPlan::state_codec,
                      "The compression of the state in collective and outer mode.")
       .def_readwrite("largest_group", &RunPlan::largest_group,

@@ -8,7 +8,7 @@
 namespace moshpit {
 
 // Of a word, or of each of several.
-inline CLI::IsMember is_codec() { return CLI::IsMember({"fp32", "fp16", "bf16", "int8"}); }
+inline CLI::IsMember is_codec() { return CLI::IsMember({"fp32", "fp16", "bf16", "int8", "int4"}); }
 
 inline void declare_codec(CLI::App& command, Codec& codec) {
   command

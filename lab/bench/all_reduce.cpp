@@ -226,7 +226,7 @@ class BenchAllReduce {
     if (codec == Codec::fp32 || fp32 == entries_.end()) return;
     Verdict{fmt::format("times as fast with {} as with fp32", name_of(codec)),
             fp32->median() / moshpit.median(), Verdict::Bound::at_least,
-            codec == Codec::int8 ? 2.2 : 1.5}
+            codec == Codec::int8 || codec == Codec::int4 ? 2.2 : 1.5}
         .tell(output_);
   }
 
@@ -340,7 +340,7 @@ void declare_bench_all_reduce(CLI::App& bench, int& exit_code) {
       ->check(CLI::IsMember({"gloo", "mpi", "plaintext"}));
   command
       ->add_option("--codec", options->codecs,
-                   "Comma-separated wire formats to measure: fp32, fp16, bf16, int8")
+                   "Comma-separated wire formats to measure: fp32, fp16, bf16, int8, int4")
       ->capture_default_str()
       ->delimiter(',')
       ->check(is_codec());

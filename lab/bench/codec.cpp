@@ -118,7 +118,7 @@ class BenchCodec {
     for (const Operation& operation : operations) heading += fmt::format("{:>16}", operation.name);
     output_.say(heading + "   error/bound");
     bool good = true;
-    for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8}) {
+    for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
       if (!measure(codec)) good = false;
     }
     return good ? 0 : 1;

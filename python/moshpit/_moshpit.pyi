@@ -10,7 +10,7 @@ from typing_extensions import Unpack
 from moshpit.trained_model import TrainedModel
 
 Mode = Literal["moshpit-sgd", "collective", "outer"]
-Codec = Literal["fp32", "fp16", "bf16", "int8"]
+Codec = Literal["fp32", "fp16", "bf16", "int8", "int4"]
 _Path = Union[str, PathLike[str]]
 
 class RunPlan:

@@ -112,6 +112,16 @@ class Buffers(Runs):
         self.assertGreater(both[0].module.level[0], 1)
         self.assert_same(*(one.module.state_dict() for one in both))
 
+    def test_int4_carries_changes_and_is_refused_for_a_state(self):
+        for mode in ("collective", "outer"):
+            both = [with_buffers(level=torch.ones(2)) for _ in range(2)]
+            self.train_pair(both, mode, codec="int4")
+            self.assert_same(*(one.module.state_dict() for one in both))
+        self.assert_error("incompatible", "outer or collective mode", self.start, in_order("a"),
+                          codec="int4")
+        self.assert_error("invalid_argument", "set state_codec to fp32 or bf16", self.start,
+                          in_order("a"), state_codec="int4")
+
     def test_int8_is_refused_for_buffers_that_change(self):
         self.assert_error("incompatible", "a.1.running_var", self.start, in_order("a"),
                           codec="int8")

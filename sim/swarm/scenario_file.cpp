@@ -98,7 +98,7 @@ class Section {
       const auto codec = codec_named(array->get(i)->value_or(std::string_view()));
       if (!codec)
         return object(
-            fmt::format("'{}' contains an unknown codec: use fp32, fp16, bf16 or int8", key));
+            fmt::format("'{}' contains an unknown codec: use fp32, fp16, bf16, int8 or int4", key));
       value.push_back(*codec);
     }
     if (value.empty()) object(fmt::format("'{}' must be a list of codecs", key));

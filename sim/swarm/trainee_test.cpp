@@ -220,6 +220,16 @@ TEST(Trainee, AStepHasAsManyRoundsAsThePlanSays) {
   }
 }
 
+TEST(Trainee, ChangesMayTravelInFourBits) {
+  for (const TrainingMode mode : {TrainingMode::collective, TrainingMode::outer}) {
+    const auto with_int4 = [](RunPlan& plan) { plan.codec = Codec::int4; };
+    Course course(mode, 9, Grid::create(3, 2).value(), 60, 1, with_int4);
+    ASSERT_TRUE(course.finish(600s));
+    EXPECT_LT(course.error(), 0.5f);
+    EXPECT_LT(course.spread(), 1e-5f);
+  }
+}
+
 // The last steps average the state, so that nobody holds anything but what travelled.
 TEST(Trainee, AStateMayTravelRoundedWhereChangesDo) {
   for (const TrainingMode mode : {TrainingMode::collective, TrainingMode::outer}) {

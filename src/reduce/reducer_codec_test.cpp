@@ -9,7 +9,7 @@
 namespace moshpit {
 namespace {
 
-constexpr std::array lossy{Codec::fp16, Codec::bf16, Codec::int8};
+constexpr std::array lossy{Codec::fp16, Codec::bf16, Codec::int8, Codec::int4};
 
 std::vector<Member> ordinary_members(std::size_t count, std::size_t elements, Random& random) {
   std::vector<Member> members;
@@ -43,7 +43,7 @@ std::vector<Member> results_of(const RoundTable& table) {
 
 TEST(ReducerCodec, EveryCodecKeepsItsBoundAndGivesEverybodyTheSame) {
   Random random(5);
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8}) {
+  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
     for (std::size_t count = 2; count <= 6; ++count) {
       RoundTable table(ordinary_members(count, 3000, random), std::vector<bool>(count, true), 1e6,
                        codec);
@@ -57,8 +57,8 @@ TEST(ReducerCodec, EveryCodecKeepsItsBoundAndGivesEverybodyTheSame) {
 
 TEST(ReducerCodec, FramesAreAsShortAsTheCodecSays) {
   Random random(6);
-  std::array<std::uint64_t, 4> bytes{};
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8}) {
+  std::array<std::uint64_t, 5> bytes{};
+  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
     RoundTable table(ordinary_members(4, 1 << 16, random), std::vector<bool>(4, true), 1e6, codec);
     table.run(random);
     const std::size_t headers =
@@ -76,10 +76,11 @@ TEST(ReducerCodec, FramesAreAsShortAsTheCodecSays) {
   EXPECT_LT(bytes[1], 0.52 * static_cast<double>(bytes[0]));
   EXPECT_EQ(bytes[1], bytes[2]);
   EXPECT_LT(bytes[3], 0.28 * static_cast<double>(bytes[0]));
+  EXPECT_LT(bytes[4], 0.16 * static_cast<double>(bytes[0]));
 }
 
 TEST(ReducerCodec, WhatIsNotFiniteIsRefusedWithEveryCodec) {
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8}) {
+  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
     for (const float bad : {std::numeric_limits<float>::quiet_NaN(), -INFINITY}) {
       Random random(10);
       auto members = ordinary_members(3, 2000, random);

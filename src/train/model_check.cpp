@@ -51,6 +51,11 @@ std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model)
   }
   const bool nothing_but_states = plan.mode == TrainingMode::moshpit_sgd;
   const Codec codec = nothing_but_states ? plan.codec : plan.state_codec;
+  if (codec == Codec::int4) {
+    return Error(ErrorCode::incompatible,
+                 "int4 is too coarse for the parameters, which moshpit-sgd mode averages: start "
+                 "the run in outer or collective mode, or with the codec bf16.");
+  }
   const bool keeps_range = codec == Codec::fp32 || codec == Codec::bf16;
   const bool travels = plan.mode != TrainingMode::outer && !model.optimizer_state.empty();
   if (model.divides_by_state && travels && !keeps_range) {

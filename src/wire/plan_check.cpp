@@ -46,6 +46,11 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
         "averaging step can have at most " +
         std::to_string(rounds_limit) + " rounds.");
   }
+  if (plan.state_codec == Codec::int4) {
+    return impossible(
+        "int4 is too coarse for parameters and optimizer state: set state_codec to fp32 or bf16, "
+        "and use int4 as the codec.");
+  }
   if (!(plan.slow_momentum >= 0 && plan.slow_momentum < 1)) {
     return impossible("The slow momentum (SlowMo) must be at least 0 and less than 1.");
   }

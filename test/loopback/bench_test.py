@@ -12,7 +12,7 @@ import unittest
 
 from program_test import MOSHPIT, PATIENCE, ProgramTest, events, run
 
-BYTES_PER_VALUE = {"fp32": 4, "fp16": 2, "bf16": 2, "int8": 1 + 4 / 512}
+BYTES_PER_VALUE = {"fp32": 4, "fp16": 2, "bf16": 2, "int8": 1 + 4 / 512, "int4": 34 / 64}
 OPERATIONS = {"encode", "decode", "weighted_sum", "all_finite"}
 
 

@@ -81,6 +81,9 @@ class Modes(ProgramTest):
     def test_outer(self):
         self.train("outer", "--period", "8", "--state-every", "5", "--codec", "int8")
 
+    def test_outer_in_four_bits(self):
+        self.train("outer", "--period", "8", "--codec", "int4")
+
 
 class Neighbours(ProgramTest):
     def test_a_peer_that_stands_still_is_given_up(self):
