@@ -56,7 +56,7 @@ if(MOSHPIT_TESTS)
   set(current_python ${PROJECT_SOURCE_DIR}/build/pytorch/bin/python3)
   if(EXISTS ${current_python})
     foreach(name pytorch torch_state torch_conventions transformers fine_tuning optimizer optimizer_signal
-                 optimizer_ranks frameworks examples)
+                 optimizer_ranks frameworks examples streaming)
       list(APPEND tests current_${name})
       add_test(NAME python_current_${name} COMMAND ${current_python} ${CMAKE_CURRENT_SOURCE_DIR}/test/${name}_test.py)
       set_tests_properties(python_current_${name} PROPERTIES LABELS torch SKIP_RETURN_CODE 77)

@@ -95,6 +95,10 @@ struct Words<Codec> {
   static constexpr std::array<std::string_view, 5> names = {"fp32", "fp16", "bf16", "int8", "int4"};
 };
 template <>
+struct Words<MergeRule> {
+  static constexpr std::array<std::string_view, 3> names = {"auto", "add", "replace"};
+};
+template <>
 struct Words<RoundOutcome> {
   static constexpr std::array<std::string_view, 3> names = {"averaged", "alone", "failed"};
 };
@@ -136,6 +140,8 @@ template <>
 struct type_caster<moshpit::TrainingMode> : WordCaster<moshpit::TrainingMode> {};
 template <>
 struct type_caster<moshpit::Codec> : WordCaster<moshpit::Codec> {};
+template <>
+struct type_caster<moshpit::MergeRule> : WordCaster<moshpit::MergeRule> {};
 template <>
 struct type_caster<moshpit::RoundOutcome> : WordCaster<moshpit::RoundOutcome> {};
 template <>

@@ -131,13 +131,19 @@ Every field below is also a keyword argument. Durations are in seconds.)")
                      "Seconds between two averaging steps. Unless it is 0, it replaces period.")
       .def_readwrite("overlap", &RunPlan::overlap,
                      "Local steps that may run during an averaging step before training blocks.")
+      .def_readwrite("fragments", &RunPlan::fragments,
+                     "Cuts the model into this many fragments, and averages the next one every "
+                     "period / fragments local steps (Streaming DiLoCo). Not in collective mode.")
+      .def_readwrite("merge", &RunPlan::merge,
+                     "Whether local steps made during averaging are added to the average (\"add\") "
+                     "or replaced by it (\"replace\"). \"auto\" replaces only with fragments.")
       .def_readwrite("slow_momentum", &RunPlan::slow_momentum,
                      "SlowMo momentum in moshpit-sgd mode. With 0.5, halve the learning rate.")
       .def_readwrite("target_batch", &RunPlan::target_batch,
                      "The global batch size in samples. Collective mode requires it.")
-      .def_readwrite(
-          "state_every", &RunPlan::state_every,
-          "In collective and outer mode, every nth averaging step averages the whole state.")
+      .def_readwrite("state_every", &RunPlan::state_every,
+                     "In collective and outer mode, every nth averaging step (with fragments: "
+                     "period) averages the buffers, and the rest of the state if it differs.")
       .def_readwrite("outer_lr", &RunPlan::outer_rate, "The learning rate of the outer optimizer.")
       .def_readwrite("outer_rate", &RunPlan::outer_rate, "Alias of outer_lr.")
       .def_readwrite("outer_momentum", &RunPlan::outer_momentum,

@@ -42,6 +42,8 @@ class PythonModel {
     trained.optimizer_step = [this] { call("optimizer_step"); };
     trained.fetch = [this](std::span<float> part) { copy("fetch", part); };
     trained.store = [this](std::span<const float> part) { copy("store", part); };
+    trained.fetches_ranges =
+        py::hasattr(model_, "fetch_range") && py::hasattr(model_, "store_range");
     trained.gradients_are_finite = [this] { return call("gradients_are_finite"); };
     if (PyCallable_Check(py::getattr(model_, "optimizer_settings", py::none()).ptr()) != 0) {
       trained.optimizer_settings = [this] {
@@ -81,18 +83,30 @@ class PythonModel {
 
   void copy(const char* function, std::span<const float> part) {
     for (std::size_t i = 0; i < parts_.size() && !part.empty(); ++i) {
-      if (part.data() == parts_[i].data()) call(function, part_names[i]);
+      const std::span<const float> whole = span_of(i);
+      const bool is_inside =
+          std::less_equal()(whole.data(), part.data()) &&
+          std::less_equal()(part.data() + part.size(), whole.data() + whole.size());
+      if (!is_inside) continue;
+      if (part.size() == whole.size()) {
+        call(function, part_names[i]);
+      } else {
+        const Py_ssize_t begin = part.data() - whole.data();
+        call((std::string(function) + "_range").c_str(), part_names[i], begin,
+             begin + std::ssize(part));
+      }
     }
   }
 
   // Whether what the model's function returned is true; also if it raised. Requires: an Unlocked of
   // this thread.
-  bool call(const char* function, const char* part = nullptr) {
+  bool call(const char* function, const char* part = nullptr, Py_ssize_t begin = 0,
+            Py_ssize_t end = 0) {
     take_turn(PyGILState_GetThisThreadState());
     int answer = 1;
     if (!failure_) {
       caller_ = std::this_thread::get_id();
-      answer = ask(function, part);
+      answer = ask(function, part, begin, end);
       if (answer < 0) failure_ = std::make_exception_ptr(py::error_already_set());
       caller_ = {};
     }
@@ -101,10 +115,11 @@ class PythonModel {
   }
 
   // Less than 0 if it raised. It holds no object of C++ that unwinding would destroy.
-  int ask(const char* function, const char* part) noexcept {
+  int ask(const char* function, const char* part, Py_ssize_t begin, Py_ssize_t end) noexcept {
     try {
+      const char* const format = end > 0 ? "snn" : part != nullptr ? "s" : nullptr;
       PyObject* const answer =
-          PyObject_CallMethod(model_.ptr(), function, part == nullptr ? nullptr : "s", part);
+          PyObject_CallMethod(model_.ptr(), function, format, part, begin, end);
       const int truth = answer == nullptr ? -1 : PyObject_IsTrue(answer);
       const bool is_text = truth > 0 && PyUnicode_Check(answer);
       const char* const text = is_text ? PyUnicode_AsUTF8(answer) : "";
@@ -257,7 +272,9 @@ RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields)
   if (py::hasattr(model, "_for_new_run")) model = model.attr("_for_new_run")(mode);
   RunPlan plan = plan_for(PythonModel(std::move(model)).trained(), mode);
   if (!fields.contains("grid")) plan.largest_group = usual_largest_group;
-  return with_plan_fields(std::move(plan), fields);
+  plan = with_plan_fields(std::move(plan), fields);
+  if (!fields.contains("overlap")) plan.overlap = usual_overlap(plan);
+  return plan;
 }
 
 Result<std::string> save(const std::filesystem::path& folder, const Checkpoint& checkpoint,
@@ -311,7 +328,8 @@ Any RunPlan field can follow as a keyword argument, for example:
   min_peers=2    wait for two peers before training starts
   grid="4x4"     a fixed grid; by default the grid adapts to the number of peers
 
-For DiLoCo: plan_for(trained, "outer", period=500, outer_lr=0.7, outer_momentum=0.9).)");
+For DiLoCo: plan_for(trained, "outer", period=500, outer_lr=0.7, outer_momentum=0.9).
+For Streaming DiLoCo, add fragments=6.)");
   add_checkpoints(module);
   py::class_<PythonTrainer>(module, "Trainer", R"(Trains a model together with the other peers.
 

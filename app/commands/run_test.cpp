@@ -20,7 +20,9 @@ RunPlan plan_of(const std::string& words) {
 }
 
 TEST(Run, AQuickDeviceTrainsOnWhileOthersAverage) {
-  EXPECT_EQ(plan_of("--period 8").overlap, 8u);
+  EXPECT_EQ(plan_of("--period 8").overlap, 2u);
+  EXPECT_EQ(plan_of("--period 30 --mode outer --fragments 6").overlap, 5u);
+  EXPECT_EQ(plan_of("--merge replace").merge, MergeRule::replace);
   EXPECT_GE(plan_of("--period-seconds 10").overlap, 1'000'000u);
   EXPECT_EQ(plan_of("--period-seconds 10 --overlap 3").overlap, 3u);
   EXPECT_EQ(plan_of("--period-seconds 10 --mode outer").overlap, 0u);

@@ -29,7 +29,7 @@ constexpr std::array<NamedList, 8> subjects{{
      "steps batch micro-batch optimizer lr rate-batch warmup momentum weight-decay seed cpu-limit"},
     {"Averaging",
      "mode period period-seconds overlap codec slow-momentum target-batch outer-lr outer-momentum "
-     "state-every state-codec outlier-factor"},
+     "fragments merge state-every state-codec outlier-factor"},
     {"Peers and grid", "min-peers expect group grid rounds"},
     {"Network", "listen advertise outbound-only bandwidth-limit identity"},
     {"Saving and resuming", "save checkpoints checkpoint-seconds keep resume"},

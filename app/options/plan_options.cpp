@@ -2,25 +2,24 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cmath>
 #include <fmt/format.h>
-#include <limits>
 
 #include "app/options/aliases.hpp"
 #include "app/options/codec_option.hpp"
 #include "app/options/mode_option.hpp"
 #include "app/options/number_range.hpp"
+#include "moshpit/trained_model.hpp"
 
 namespace moshpit {
 namespace {
 
-// Where nobody says how many local steps go on beside an averaging step. By time a quick device
-// makes any number of them, and would stand still after a few.
-std::uint32_t usual_overlap(const RunPlan& plan) {
-  if (plan.mode != TrainingMode::moshpit_sgd) return plan.overlap;
-  const bool by_time = plan.period_time > Duration{0};
-  return by_time ? std::numeric_limits<std::uint32_t>::max() : plan.period;
+constexpr std::array merge_names{"auto", "add", "replace"};
+
+std::string merge_of(const RunPlan& plan) {
+  return merge_names.at(static_cast<std::size_t>(plan.merge));
 }
 
 template <auto field>
@@ -64,6 +63,8 @@ const std::vector<PlanOption>& plan_options() {
       {"overlap", {moshpit_sgd, collective, outer}, number_of<&RunPlan::overlap>},
       {"period", {moshpit_sgd, outer}, number_of<&RunPlan::period>},
       {"period-seconds", {moshpit_sgd, outer}, period_seconds_of},
+      {"fragments", {moshpit_sgd, outer}, number_of<&RunPlan::fragments>},
+      {"merge", {moshpit_sgd, outer}, merge_of},
       {"slow-momentum", {moshpit_sgd}, number_of<&RunPlan::slow_momentum>},
       {"target-batch", {collective}, number_of<&RunPlan::target_batch>},
       {"state-every", {collective, outer}, number_of<&RunPlan::state_every>},
@@ -97,9 +98,27 @@ void declare_plan_options(CLI::App& command, PlanOptions& options) {
   command
       .add_option("--overlap", options.overlap,
                   "Keep training for up to N local steps while averaging runs; 0 waits for it. In "
-                  "collective mode, N counts micro-batches (default in moshpit-sgd: --period, or "
-                  "unlimited with --period-seconds; in other modes: 0)")
+                  "collective mode, N counts micro-batches (default in moshpit-sgd and with "
+                  "--fragments: up to a quarter of --period, or unlimited with --period-seconds; "
+                  "otherwise 0)")
       ->check(CLI::Range(0, 1'000'000));
+  command
+      .add_option("--fragments", options.fragments,
+                  "moshpit-sgd, outer: cut the model into N fragments, and average the next one "
+                  "every --period / N local steps while training continues (Streaming DiLoCo)")
+      ->capture_default_str()
+      ->check(CLI::Range(1u, fragments_limit));
+  command
+      .add_option_function<std::string>(
+          "--merge",
+          [&options](const std::string& name) {
+            options.merge =
+                static_cast<MergeRule>(std::ranges::find(merge_names, name) - merge_names.begin());
+          },
+          "moshpit-sgd, outer: add the local steps made during averaging to the average, or "
+          "replace them with it. auto replaces only with --fragments")
+      ->default_str("auto")
+      ->check(CLI::IsMember(std::vector<std::string>(merge_names.begin(), merge_names.end())));
   command
       .add_option("--slow-momentum", options.slow_momentum,
                   "moshpit-sgd: SlowMo momentum, which recovers some of the accuracy that long "
@@ -113,8 +132,9 @@ void declare_plan_options(CLI::App& command, PlanOptions& options) {
       ->check(positive_number());
   command
       .add_option("--state-every", options.state_every,
-                  "collective, outer: average the parameters and optimizer state every N averaging "
-                  "steps, to remove drift")
+                  "collective, outer: every N averaging steps (with --fragments: periods), average "
+                  "the buffers, "
+                  "and the parameters and optimizer state if they differ")
       ->capture_default_str()
       ->check(CLI::Range(2, 1'000'000));
   declare_state_codec(command, options.state_codec);
@@ -148,6 +168,8 @@ RunPlan with_options(RunPlan plan, const PlanOptions& options) {
   plan.state_codec = options.state_codec;
   plan.period = options.period;
   plan.period_time = std::chrono::milliseconds(std::llround(1000 * options.period_seconds));
+  plan.fragments = options.fragments;
+  plan.merge = options.merge;
   plan.overlap = options.overlap.value_or(usual_overlap(plan));
   plan.slow_momentum = options.slow_momentum;
   plan.target_batch = options.target_batch;

@@ -18,6 +18,8 @@ struct PlanOptions {
   std::uint32_t period = 16;
   double period_seconds = 0;
   std::optional<std::uint32_t> overlap;
+  std::uint32_t fragments = 1;
+  MergeRule merge = MergeRule::automatic;
   double slow_momentum = 0;
   double target_batch = 1024;
   std::uint32_t state_every = 16;
@@ -43,7 +45,7 @@ const std::vector<PlanOption>& plan_options();
 // `options` outlive the parsing.
 void declare_plan_options(CLI::App& command, PlanOptions& options);
 
-// Where they name no overlap, a collective or an outer plan keeps its own.
+// Where they name no overlap, the plan gets the usual one.
 RunPlan with_options(RunPlan plan, const PlanOptions& options);
 
 // What was given to the command and the run has otherwise: "mode is outer and not collective,

@@ -27,7 +27,7 @@ double place_in_schedule(const Peer& peer, const Trainer& trainer) {
   auto steps = static_cast<double>(together ? trainer.steps_begun() : peer.newest_step());
   if (plan.mode == TrainingMode::moshpit_sgd && plan.period_time == Duration{0}) {
     const auto since = static_cast<double>(trainer.local_steps() - trainer.local_steps_given());
-    steps += std::min(1.0, since / plan.period);
+    steps += std::min(1.0, since * plan.fragments / plan.period);
   }
   return std::min(1.0, steps / static_cast<double>(plan.steps));
 }
@@ -106,7 +106,7 @@ double LocalBatches::rate() const {
 std::uint64_t LocalBatches::clock() const {
   const RunPlan& plan = peer_.plan();
   if (plan.mode == TrainingMode::collective) return trainer_.steps_begun();
-  return std::max(trainer_.local_steps(), trainer_.steps_begun() * plan.period);
+  return std::max(trainer_.local_steps(), trainer_.steps_begun() * plan.period / plan.fragments);
 }
 
 // Whether the learner has read anything. If not, its disk has a moment to come back.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <fmt/format.h>
 
+#include "base/fragments.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -19,9 +21,8 @@ const char* unit_of(const RunPlan& plan) {
 
 // The inverse of steps_for(). Where changes are averaged, a step of the state takes in no work.
 std::uint64_t work_in(const RunPlan& plan, std::uint64_t averaging_steps) {
-  const bool only_states = plan.mode == TrainingMode::moshpit_sgd;
-  const std::uint64_t idle = only_states ? 0 : averaging_steps / std::max(plan.state_every, 2u);
-  return (averaging_steps - idle) * (counts_local_steps(plan) ? plan.period : 1);
+  const std::uint64_t steps = steps_of_work(plan, averaging_steps);
+  return counts_local_steps(plan) ? local_steps_until(plan, steps) : steps / plan.fragments;
 }
 
 std::string how_far(const RunPlan& plan, std::uint64_t averaging_steps, std::uint64_t since) {

@@ -113,6 +113,9 @@ struct RunState {
   std::uint64_t step = 0;
   Values values;    // plan().elements values, followed by plan().attachments more
   double work = 0;  // the samples that the state was trained on
+  // Only for offer_state(): these follow `values`, so that a state need not be copied into one
+  // vector. What lies in the same memory as in the previous offer is not hashed again.
+  std::vector<Values> more{};
 };
 
 // A state is hashed before it is offered, which takes one to three seconds a gigabyte.
@@ -148,6 +151,7 @@ struct StepRequest {
   bool unhurried = false;
   bool keep_each_round = false;  // keeps the vector after every round, to look at how it converges
   std::shared_ptr<const Submission> submission{};
+  std::uint32_t fragment = 0;  // of a plan that has several; `values` are then those of it alone
 };
 
 struct StepOutcome {

@@ -29,6 +29,15 @@ enum class TrainingMode : std::uint8_t {
   outer = 2,        // local steps; what they changed is averaged and given to an outer optimizer
 };
 
+// What an average does with the local steps that were made while it was on its way.
+enum class MergeRule : std::uint8_t {
+  automatic = 0,  // replace with fragments, add without
+  add = 1,        // their change is added to the average
+  replace = 2,    // the average replaces the local values, so their change to those is dropped
+};
+
+inline constexpr std::uint32_t fragments_limit = 256;
+
 struct RunPlan {
   // What the members make of the averages; trainer.hpp says more.
   TrainingMode mode = TrainingMode::moshpit_sgd;
@@ -59,15 +68,16 @@ struct RunPlan {
   // If not zero, an averaging step begins so long after the one before, however many local steps
   // that are: a slow device makes fewer. With a small overlap a quick one stands still in each.
   Duration period_time{0};
-  std::uint32_t overlap = 16;  // local steps that may go on beside an averaging step
+  std::uint32_t overlap =
+      4;  // local steps that may go on beside an averaging step: usual_overlap()
   // Moshpit SGD: so much of what the mean moved by goes on top of the average whenever all
   // dimensions of the grid have had their turn, which makes up for much of what long periods and
   // overlap cost ("slow momentum", SlowMo, Wang et al. 2019, arXiv 1910.00643). Steps grow by
   // 1 / (1 - this): with .5 take half the learning rate.
   double slow_momentum = 0;
   double target_batch = 0;  // collective: samples of all peers together in an averaging step
-  // Collective and outer: the last of so many averaging steps, at least 2, averages the state
-  // itself. It takes back what roundings and lost rounds have moved apart.
+  // Collective and outer: once in so many averaging steps (with fragments: periods), at least 2,
+  // the peers average their buffers, and the rest of the state if it differs at all.
   std::uint32_t state_every = 16;
   // Outer: of Nesterov's method on the averaged change. DiLoCo found a momentum of .9 best, with
   // Adam and periods of 500 local steps; with SGD, which has one of its own, that is much.
@@ -94,6 +104,11 @@ struct RunPlan {
   // members' and the run's recent ones. Its peer is named, and takes the others' state. This
   // protects against broken machines, not against peers that lie. Greater than 1; 0 turns it off.
   double outlier_factor = 20;
+  // Moshpit SGD and outer: the model is cut into so many fragments, and every period / fragments
+  // local steps an averaging step averages the next one (Streaming DiLoCo, arXiv 2501.18512). At
+  // most `period`, and fragments_limit.
+  std::uint32_t fragments = 1;
+  MergeRule merge = MergeRule::automatic;  // of parameters, in Moshpit SGD and outer runs
 
   bool operator==(const RunPlan&) const = default;
 };
@@ -101,5 +116,7 @@ struct RunPlan {
 // What the peers of a run average at one of its steps.
 enum class Averaged : std::uint8_t { state, change };
 Averaged averaged_at(const RunPlan& plan, std::uint64_t step);
+// Of which fragment. Step 1 averages fragment 0.
+std::uint32_t fragment_at(const RunPlan& plan, std::uint64_t step);
 
 }  // namespace moshpit

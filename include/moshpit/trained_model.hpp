@@ -59,15 +59,22 @@ struct TrainedModel {
   // Whether the model itself keeps constant statistics exact, and refuses int8 for those that
   // change. Otherwise a Trainer refuses int8 for a state with any statistics.
   bool guards_statistics = false;
+  // Whether fetch and store also take any subspan of `parameters` and `optimizer_state`. A run with
+  // fragments then copies one fragment at a time. store() follows a fetch() of the same subspan.
+  bool fetches_ranges = false;
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local
 // steps go on beside an averaging step. Grid, name and number of steps are the caller's.
 RunPlan plan_for(const TrainedModel& model, TrainingMode mode);
 
+// The RunPlan::overlap that suits the plan's mode, period, period_time and fragments. Call it after
+// you have set those. An average that is more than a quarter of a period late costs accuracy.
+std::uint32_t usual_overlap(const RunPlan& plan);
+
 // The RunPlan::steps in which each peer makes so many local steps; in a collective run, all peers
 // together so many of the optimizer's; and in one with a period_time, so many periods. One more
-// hands over what is left. By the plan's mode, period, period_time and state_every.
+// hands over what is left. By the plan's mode, period, period_time, fragments and state_every.
 std::uint64_t steps_for(const RunPlan& plan, std::uint64_t local_steps);
 
 }  // namespace moshpit

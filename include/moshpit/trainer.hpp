@@ -15,10 +15,10 @@
 // latest step moved them ("weight prediction", Chen et al. 2018, arXiv 1809.02839).
 //
 // Averaging goes on beside up to `overlap` further batches, and no work is lost: what a failed step
-// did not take in is handed over again. The last of every `state_every` steps of the latter two
-// averages the state itself, and so does a group whose members' replicas differ. Where states
-// differ, the one with more work behind it wins. An update with a huge norm is left out
-// (RunPlan::outlier_factor).
+// did not take in is handed over again. The latter two send the state itself only where replicas
+// differ. Where states differ, the one with more work behind it wins. An update with a huge norm is
+// left out (RunPlan::outlier_factor). With RunPlan::fragments, each averaging step takes one
+// fragment of the model, and by default its result replaces that fragment (RunPlan::merge).
 //
 // Differences from the paper: an averaging step runs beside local steps, and its change is added to
 // whatever they made of the parameters meanwhile; a peer that hears that others have begun a step

@@ -50,6 +50,11 @@ class Values {
   const float& operator[](std::size_t i) const { return memory_[static_cast<std::ptrdiff_t>(i)]; }
   operator std::span<const float>() const { return {data(), size_}; }
 
+  // Some of them, in the same memory. Requires: first + count <= size().
+  Values part(std::size_t first, std::size_t count) const {
+    return {Memory(memory_, data() + first), count};
+  }
+
   // A copy that its owner may change.
   std::vector<float> copied() const { return {begin(), end()}; }
 

@@ -31,6 +31,8 @@ class RunPlan:
     period: int
     period_time: float
     overlap: int
+    fragments: int
+    merge: Literal["auto", "add", "replace"]
     slow_momentum: float
     target_batch: float
     state_every: int

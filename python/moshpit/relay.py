@@ -35,6 +35,12 @@ class Relay:
     def store(self, part: str) -> None:
         self._call("store", part)
 
+    def fetch_range(self, part: str, begin: int, end: int) -> None:
+        self._call("fetch_range", part, begin, end)
+
+    def store_range(self, part: str, begin: int, end: int) -> None:
+        self._call("store_range", part, begin, end)
+
     def _for_new_run(self, mode: str) -> Any:
         return self._call("_for_new_run", mode)
 

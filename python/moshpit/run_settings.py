@@ -83,8 +83,8 @@ def _is_field(kind: type, name: str) -> bool:
 def _length_of(plan: RunPlan) -> str:
     if plan.steps == 0:
         return "no end"
-    periods = plan.steps - 1
-    if plan.mode != "moshpit-sgd":
+    periods = (plan.steps - 1) // plan.fragments
+    if plan.mode != "moshpit-sgd" and plan.fragments == 1:
         periods -= periods // plan.state_every
     period = steps_per_period(plan)
     return f"{'up to ' if period > 1 else ''}{periods * period} steps"

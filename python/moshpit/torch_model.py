@@ -12,14 +12,30 @@ from torch import Tensor
 from torch.optim import Optimizer
 
 from moshpit import (
-    Error, RunPlan, TrainedModel, Trainer, TrainingWarning, layout, torch_buffers, torch_gradients)
-from moshpit import torch_names
+    Error,
+    RunPlan,
+    TrainedModel,
+    Trainer,
+    TrainingWarning,
+    layout,
+    torch_buffers,
+    torch_gradients,
+    torch_names,
+)
 from moshpit.layout import Entry
 from moshpit.torch_buffers import NamedBuffers, PositionalBuffers
 from moshpit.torch_frozen import FrozenWatch, fingerprint
 from moshpit.torch_optimizer import WrappedOptimizer, needing_sparse_gradients, placement_of
 from moshpit.torch_optimizers import OneOrMore, as_one, members_of, name_of
-from moshpit.torch_tensors import Vector, as_real, assign, check_trainable, entry_for, parameters_of
+from moshpit.torch_tensors import (
+    Vector,
+    as_real,
+    assign,
+    check_trainable,
+    entry_for,
+    parameters_of,
+    return_freed_memory,
+)
 
 
 class TorchModel(TrainedModel):
@@ -82,6 +98,8 @@ class TorchModel(TrainedModel):
         # The order of a plan without a layout. A Trainer rearranges the vectors for its run.
         self._entries = self._survey()
         self._vectors: dict[str, Vector] = {}
+        self._range: Optional[range] = None  # of the part that is being fetched or stored
+        self._has_freed = False  # a fetch has replaced tensors by views
         self._frozen_of_run = 0
         self._watch = FrozenWatch({})
         self._arrange("", self._entries, PositionalBuffers(module))
@@ -156,8 +174,11 @@ class TorchModel(TrainedModel):
                 gradient = parameter.grad if parameter.requires_grad else None
                 self._fetch_gradient(gradient, self._vectors[part].views[name])
         elif part != "own_memory":
-            for name, tensor in self._tensors(part).items():
+            for name, tensor in self._tensors_in_range(part).items():
                 self._fetch_tensor(part, tensor, self._vectors[part].views[name])
+            if self._has_freed:
+                self._has_freed = False
+                return_freed_memory()
         if part == "parameters":
             self._watch.check(self._frozen_parameters())
             if not self.optimizer_state.size:  # an empty part is never fetched
@@ -177,15 +198,39 @@ class TorchModel(TrainedModel):
                 self.optimizer.state.clear()
             self.own_memory[0] = 1
         else:
-            for name, tensor in self._tensors(part).items():
+            for name, tensor in self._tensors_in_range(part).items():
                 values = self._values_to_store(self._vectors[part].views[name])
                 if self._spans_ranks or values.data_ptr() != tensor.data_ptr():
                     assign(tensor, values)
+
+    def fetch_range(self, part: str, begin: int, end: int) -> None:
+        """Like fetch(), for the tensors that have values in this range of the array."""
+        self._copy_range(self.fetch, part, range(begin, end))
+
+    def store_range(self, part: str, begin: int, end: int) -> None:
+        """Like store(), for the tensors that fetch_range() has just copied."""
+        self._copy_range(self.store, part, range(begin, end))
+        return_freed_memory()  # of the fragment's previous values
 
     def gradients_are_finite(self) -> bool:
         self._buffers.check()
         trained = self._parameters()
         return self._wrapped.scales_in_step() or torch_gradients.are_finite(trained.values())
+
+    def _copy_range(self, method: Callable[[str], None], part: str, values: range) -> None:
+        self._range = values
+        try:
+            method(part)
+        finally:
+            self._range = None
+
+    def _tensors_in_range(self, part: str) -> dict[str, Tensor]:
+        tensors, views = self._tensors(part), self._vectors[part].views
+        if self._range is None:
+            return tensors
+        begin, end = self._range.start, self._range.stop
+        return {name: tensor for name, tensor in tensors.items()
+                if begin - views[name].numel() < views[name].storage_offset() < end}
 
     def _fetch_tensor(self, part: str, tensor: Tensor, view: Tensor) -> None:
         if view.data_ptr() == tensor.data_ptr():
@@ -194,6 +239,7 @@ class TorchModel(TrainedModel):
         # What only the optimizer looks at may lie in the copy from now on.
         if part == "optimizer_state" and placement_of(view) == placement_of(tensor):
             tensor.data = view
+            self._has_freed = True
 
     def _fetch_gradient(self, gradient: Optional[Tensor], view: Tensor) -> None:
         torch_gradients.fetch_gradient(gradient, view)

@@ -1,5 +1,6 @@
 """Finds a module's tensors by names that all peers share, and copies them to and from vectors."""
 
+import ctypes
 import functools
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
@@ -106,6 +107,13 @@ def dtype_named(name: str) -> torch.dtype:
         raise Error("incompatible", f"The run has a tensor of dtype {name}, which this version of "
                                     "PyTorch lacks: install the version of the run's first peer.")
     return dtype
+
+
+def return_freed_memory() -> None:
+    """glibc keeps the memory of freed tensors below 32 MB, although larger ones cannot use it."""
+    trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
+    if trim is not None:
+        trim(0)
 
 
 def is_on_host(tensor: Tensor) -> bool:

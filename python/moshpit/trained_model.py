@@ -10,6 +10,9 @@ class TrainedModel:
     Keep the same array objects for as long as the model is trained. Their lengths must be equal on
     all peers. Only `parameters` and `gradients` are required.
 
+    With fragments, fetch() and store() still copy whole arrays. To avoid that for `parameters` and
+    `optimizer_state`, define fetch_range(part, begin, end) and store_range(part, begin, end).
+
     Attributes:
         parameters: The trainable parameters.
         gradients: The gradients of a batch's mean loss; as long as `parameters`.

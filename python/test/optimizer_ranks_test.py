@@ -73,7 +73,7 @@ class Machines(OptimizerRuns):
         store = self.folder() / "store"
         return [self.fork(rank_of, rank) for rank in range(ranks)]
 
-    def train(self, mode, machines):
+    def train(self, mode, machines, **fields):
         """The processes keep in step, so that each machine makes the same batches every time."""
         def work(machine, index):
             try:
@@ -86,7 +86,7 @@ class Machines(OptimizerRuns):
         def take_part(machine, index):
             if index > 0:
                 assert first_is_there.wait(TIMEOUT)
-            periods = {} if mode == "collective" else {"period": 2}
+            periods = {} if mode == "collective" else {"period": 2, **fields}
             with machine.join(mode, run=folder, overlap=0, grid="3", **periods) as optimizer:
                 first_is_there.set()
                 for i in optimizer.batches(range(1000)):
@@ -113,6 +113,10 @@ class Machines(OptimizerRuns):
             with self.subTest(mode):
                 self.assert_close(self.train(mode, machines), self.train(mode, [(PLAIN, 1)] * 3),
                                   1e-5)
+
+    def test_ranks_copy_the_same_fragments(self):
+        self.assert_close(self.train("outer", [(FSDP, 2), (PLAIN, 1)], fragments=2),
+                          self.train("outer", [(PLAIN, 1)] * 2, fragments=2), 1e-5)
 
     def test_a_signal_to_one_rank_saves_what_another_layout_resumes(self):
         def stop(machine):

@@ -141,8 +141,9 @@ void Trainee::settle() {
   auto settled = training_->take_settled();
   const bool is_stale_end = training_->is_final({report.step, {}}) && !training_->has_final_state();
   if (!is_stale_end && (settled || training_->standing() == Training::Standing::level)) {
+    auto parts = settled ? std::vector{*std::move(settled)} : training_->state_to_offer();
     participant_.offer_state(training_->steps_begun(),
-                             HashedState(settled ? *std::move(settled) : training_->state()),
+                             *HashedState::unless_stopped(std::move(parts), {}, {}),
                              training_->work());
   }
   participant_.note_work(training_->fresh_samples(), speed_.samples_per_second());

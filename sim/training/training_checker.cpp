@@ -109,7 +109,7 @@ void TrainingChecker::check_meetings() {
     if (began < calm || number >= plan_.run.steps) continue;
     const bool may_be_apart = together == 0 && calm > 0s && began < calm + reunion_takes;
     if (all_met(step)) {
-      if (++together >= 2) check_agreement(number, step);
+      if (++together > plan_.run.fragments) check_agreement(number, step);
     } else if (!may_be_apart) {
       findings_.add("T2", fmt::format("not all peers met in step {}, {:.1f} s after the faults",
                                       number, seconds(began - calm)));
@@ -119,10 +119,12 @@ void TrainingChecker::check_meetings() {
 
 void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
   const auto met_twice = [&](std::size_t peer) {
-    return std::ranges::all_of(std::array{number - 1, number}, [&](std::uint64_t one) {
-      const auto visit = steps_[one].find(peer);
-      return visit != steps_[one].end() && visit->second.largest_group > 1 && visit->second.shared;
-    });
+    return std::ranges::all_of(std::array{number - plan_.run.fragments, number},
+                               [&](std::uint64_t one) {
+                                 const auto visit = steps_[one].find(peer);
+                                 return visit != steps_[one].end() &&
+                                        visit->second.largest_group > 1 && visit->second.shared;
+                               });
   };
   if (!met_twice(0)) return;
   ++steps_compared_;

@@ -3,7 +3,7 @@
 //
 //   T1  Work that was in the run's model is never rolled back by a staler model.
 //   T2  Healthy peers that can reach each other average, in one group if they fit into one.
-//   T3  Replicas agree again within two steps after the faults stop, to the grid's mixing error.
+//   T3  Replicas agree again within two periods after the faults stop, to the grid's mixing error.
 //   T4  No bad update reaches a healthy peer.
 //   T5  A bad batch costs only that batch.
 //   T6  A peer that finishes has the final model. One that cannot get it fails.
@@ -32,6 +32,7 @@ class TrainingChecker {
   // `before` are the peer's parameters after its latest batch or step.
   void step_began(std::size_t peer, const Parameters& before, const Parameters& after);
   // `shared` are the parameters without the local work that followed the step, where that is known.
+  // Those of other fragments than the step's are zero.
   struct Settled {
     Duration now{0};
     Parameters before{};

@@ -119,8 +119,10 @@ void Device::settled(const StepReport& report, Duration) {
   TrainingChecker::Settled settled{trial_.now(), latest_, model_.parameters(), std::nullopt};
   const RunPlan& run = trial_.plan.run;
   if (run.mode != TrainingMode::moshpit_sgd || run.overlap == 0) {
+    const Range range = trainee->training().parameters_in(fragment_at(run, report.step));
+    const std::vector<float> state = trainee->state();
     settled.shared.emplace();
-    std::copy_n(trainee->state().begin(), settled.shared->size(), settled.shared->begin());
+    for (std::size_t i = range.begin; i < range.end; ++i) settled.shared->at(i) = state[i];
   }
   latest_ = model_.parameters();
   if (report.rounds.empty()) return;

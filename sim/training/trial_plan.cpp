@@ -38,6 +38,11 @@ RunPlan draw_run(Random& random, std::uint64_t seed) {
   run.largest_group = 16;
   run.outer_rate = 1;
   run.outer_momentum = 0;
+  if (run.mode != TrainingMode::collective && seed / 3 % 3 == 2) {
+    run.fragments = 2 + static_cast<std::uint32_t>(seed / 9 % 2);
+    run.steps = (steps_of_a_trial - 1) * run.fragments + 1;
+    run.overlap = std::min(run.overlap, run.period / run.fragments);
+  }
   return run;
 }
 
@@ -119,6 +124,7 @@ std::string TrialPlan::text() const {
                              "partition", "NaN batches", "huge batch", "broken"};
   std::string text = fmt::format("{}, {} peers, overlap {}",
                                  modes[static_cast<std::size_t>(run.mode)], peers, run.overlap);
+  if (run.fragments > 1) text += fmt::format(", {} fragments", run.fragments);
   for (const TrainingFault& fault : faults) {
     text += fmt::format("; {} of {} at {:.1f} s", kinds[static_cast<std::size_t>(fault.kind)],
                         fault.peer, seconds(fault.begins));

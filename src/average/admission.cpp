@@ -75,7 +75,10 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   }
   review_.is_outlier = review_.is_outlier || verdict.outlier;
   review_.is_behind = !verdict.gives_state;
+  group_for_state_.reset();
+  only_buffers_ = false;
   if (rules_.what == Averaged::change) compare_replicas(group);
+  if (group != nullptr && !group_for_state_) share_buffers(*group);
   note_warnings(group);
 }
 
@@ -88,11 +91,24 @@ void Admission::compare_replicas(const Group* group) {
   const bool all_agree =
       !all_take_part || std::ranges::all_of(verdict_.members, &MemberVerdict::is_in_line);
   own.saw_apart = !all_agree || std::ranges::any_of(members_, &Provenance::saw_apart);
-  group_for_state_.reset();
+  const auto is_equal = [this](const Provenance& one) { return one.sketch == members_[0].sketch; };
+  const bool differ = !all_agree || (is_common_check() && !std::ranges::all_of(members_, is_equal));
   for (std::size_t i = 0; i < members_.size(); ++i) {
     const bool can_give = members_[i].brings_state && verdict_.members[i].gives_state;
-    if (can_give && !all_agree && group != nullptr) group_for_state_ = *group;
+    if (can_give && differ && group != nullptr) group_for_state_ = *group;
   }
+}
+
+bool Admission::is_common_check() const {
+  return std::ranges::all_of(members_, &Provenance::is_check);
+}
+
+// Buffers follow each peer's data, so they differ even where the replicas are equal. A round of the
+// state averages them anyway, unless all members gave the same content and nothing is sent.
+void Admission::share_buffers(const Group& group) {
+  const bool sends_state = rules_.what == Averaged::state && group.content == 0;
+  only_buffers_ = is_common_check() && !sends_state && !submission_.buffers.empty();
+  if (only_buffers_) group_for_state_ = group;
 }
 
 void Admission::note_warnings(const Group* group) {
@@ -159,13 +175,15 @@ double Admission::work_in(const RoundReport& report) const {
 }
 
 WeightedVector Admission::state_to_give(std::size_t elements) const {
-  if (submission_.state.empty()) return {std::vector<float>(elements), 0};
-  return {submission_.state, verdict_.members[self_].gives_state ? 1.0 : 0.0};
+  const Values& given = only_buffers_ ? submission_.buffers : submission_.state;
+  if (given.empty()) return {std::vector<float>(elements), 0};
+  return {given, verdict_.members[self_].gives_state ? 1.0 : 0.0};
 }
 
 void Admission::state_averaged(const RoundReport& report, Values state) {
   if (!all_were_averaged(report)) return;
-  review_.state = std::move(state);
+  (only_buffers_ ? review_.buffers : review_.state) = std::move(state);
+  if (only_buffers_) return;
   review_.provenance.has_state = true;
   review_.provenance.work = verdict_.best_work;
   review_.is_behind = false;
@@ -181,9 +199,9 @@ Review Admission::review() const {
                     steps_behind(after.work, before.work, after.step_work) > 0;
   // A broken replica falls behind in work, so it cannot win when its steps look normal again.
   if (!has_broken_replica || !review.state.empty()) review.samples = after.weight * contributors_;
-  // On a larger grid, other groups may still need the state.
+  // On a larger grid, other groups may still need the state, until the next check.
   const bool all_have_it = rules_.grid_dimensions == 1 && !review.state.empty();
-  review.needs_state = (after.saw_apart || after.brings_state) && !all_have_it;
+  review.needs_state = (after.saw_apart || (after.brings_state && !after.is_check)) && !all_have_it;
   return review;
 }
 

@@ -25,7 +25,8 @@ class Admission final : public Reviewer {
   void round_ended(const RoundReport& report) override;
 
   // After the last round: its group, if replicas differ there and a member brought a good state.
-  // All members then average state_to_give(), and tell state_averaged() of the result.
+  // All members then average state_to_give(), and tell state_averaged() of the result. At a check
+  // that has found equal replicas, the same happens with the buffers alone.
   const std::optional<Group>& group_for_state() const { return group_for_state_; }
   WeightedVector state_to_give(std::size_t elements) const;
   void state_averaged(const RoundReport& report, Values state);
@@ -35,6 +36,8 @@ class Admission final : public Reviewer {
  private:
   void note_warnings(const Group* group);
   void compare_replicas(const Group* group);
+  bool is_common_check() const;
+  void share_buffers(const Group& group);
   void become_mean(const RoundReport& report);
   double work_in(const RoundReport& report) const;
 
@@ -48,6 +51,7 @@ class Admission final : public Reviewer {
   std::size_t self_ = 0;
   GroupVerdict verdict_;
   std::optional<Group> group_for_state_;
+  bool only_buffers_ = false;  // are averaged in that group
 };
 
 }  // namespace moshpit

@@ -69,7 +69,7 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
   co_await sit_out_an_outage();
   end_step();
   report.duration = network_.loop().now() - step_began_;
-  if (travel.codec != Codec::fp32) travel.debt.take_back(vector);
+  if (travel.codec != Codec::fp32) travel.debts[request.fragment].take_back(vector);
   StepOutcome outcome = outcome_of(std::move(report), std::move(vector));
   outcome.values_after_round = std::move(kept);
   co_return outcome;
@@ -109,7 +109,7 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
   patience_.step_begins(vector_bytes_,
                         one_group ? Duration::max() : step_began_ - last_round_began_);
   WeightedVector vector(std::move(request.values), request.weight);
-  if (travel.codec != Codec::fp32) travel.debt.pay_with(vector);
+  if (travel.codec != Codec::fp32) travel.debts[request.fragment].pay_with(vector);
   return vector;
 }
 

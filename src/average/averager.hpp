@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -145,7 +146,7 @@ class Averager {
   // How vectors of one kind travel, and what that has rounded off.
   struct Travel {
     Codec codec;
-    Debt debt;
+    std::map<std::uint32_t, Debt> debts;  // by fragment
   };
 
   void begin_step(const StepRequest& request);

@@ -45,6 +45,7 @@ struct Provenance {
   std::array<Gauge, 3> gauges{};
   std::uint64_t history = 0;       // the rounds from which the usual norms are known
   std::string optimizer_settings;  // of the latest optimizer step that all peers made
+  bool is_check = false;           // the step averages the buffers, and replicas that differ at all
 
   // These change from round to round within a step.
   double weight = 0;
@@ -55,7 +56,8 @@ struct Provenance {
 
 struct Submission {
   Provenance provenance;
-  Values state;  // only beside a change, and only if replicas were seen to differ
+  Values state;      // only beside a change: at a check, or if replicas were seen to differ
+  Values buffers{};  // only at a check
 };
 
 struct TrainingWarning {
@@ -72,6 +74,7 @@ struct Review {
   bool is_behind = false;    // a member had a better state, and this peer has not got it
   bool needs_state = false;  // replicas differ, so the next submission is to bring the state
   Values state;              // the group's state, if it was averaged beside a change
+  Values buffers;  // the group's mean, if they were averaged without the rest of the state
   std::vector<TrainingWarning> warnings;
 };
 

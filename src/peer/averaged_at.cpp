@@ -1,13 +1,17 @@
 // What each step of a run averages. A peer needs that with or without a Trainer.
+#include "base/fragments.hpp"
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
 
 Averaged averaged_at(const RunPlan& plan, std::uint64_t step) {
-  const bool closing = plan.steps > 0 && step >= plan.steps;
-  if (plan.mode == TrainingMode::moshpit_sgd) return Averaged::state;
-  if (closing) return step == plan.steps ? Averaged::change : Averaged::state;
-  return step % plan.state_every == 0 ? Averaged::state : Averaged::change;
+  if (plan.mode == TrainingMode::moshpit_sgd || is_closing(plan, step)) return Averaged::state;
+  return plan.fragments == 1 && is_check(plan, step) ? Averaged::state : Averaged::change;
+}
+
+std::uint32_t fragment_at(const RunPlan& plan, std::uint64_t step) {
+  if (plan.fragments <= 1) return 0;
+  return static_cast<std::uint32_t>((step + plan.fragments - 1) % plan.fragments);
 }
 
 }  // namespace moshpit

@@ -124,7 +124,7 @@ Peer::Door::~Door() {
 void Peer::Door::offer(RunState state, Offering offering) {
   const std::lock_guard turn(offering_);
   if (hashing_.joinable()) hashing_.join();
-  const bool apart = offering == Offering::soon && state.values.size() >= worth_a_thread;
+  const bool apart = offering == Offering::soon && plan_.elements >= worth_a_thread;
   if (apart && hash_apart(state)) return;
   hash_and_offer(std::move(state), {});
 }
@@ -140,8 +140,10 @@ bool Peer::Door::hash_apart(const RunState& state) try {
 }
 
 void Peer::Door::hash_and_offer(RunState state, const std::stop_token& stop) {
-  auto hashed = HashedState::unless_stopped(std::move(state.values), stop);
+  state.more.insert(state.more.begin(), std::move(state.values));
+  auto hashed = HashedState::unless_stopped(std::move(state.more), offered_, stop);
   if (!hashed) return;
+  offered_ = hashed;
   // What comes back is freed here.
   call([&](Participant& participant) {
     return participant.offer_state(state.step, *std::move(hashed), state.work);

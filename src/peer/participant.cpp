@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fragments.hpp"
 #include "base/hash.hpp"
 
 namespace moshpit {
@@ -190,7 +191,8 @@ Task<> Participant::keep_up() {
 Task<StepOutcome> Participant::average_once(StepRequest request) {
   if (request.rounds == 0) request.rounds = plan_->rounds;
   request.step = averager_->coming_step(request.step);
-  if (averaged_at(*plan_, request.step) != request.what) {
+  if (averaged_at(*plan_, request.step) != request.what ||
+      fragment_at(*plan_, request.step) != request.fragment) {
     StepOutcome elsewhere;
     elsewhere.report.step = request.step;
     co_return elsewhere;
@@ -210,10 +212,11 @@ Task<StepOutcome> Participant::average_once(StepRequest request) {
 
 Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
   Admission admission(request, plan_->outlier_factor);
+  const std::uint64_t length = length_of(*plan_, Averaged::state, request.fragment);
   auto outcome = co_await averager_->step(std::move(request), &admission);
   if (admission.group_for_state()) {
     const Group group = *admission.group_for_state();
-    WeightedVector state = admission.state_to_give(plan_->elements);
+    WeightedVector state = admission.state_to_give(length);
     const auto report = co_await averager_->average_state_in(group, state);
     admission.state_averaged(report, std::move(state.values));
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/entropy.hpp"
+#include "base/fragments.hpp"
 #include "codec/finite.hpp"
 #include "net/identity.hpp"
 #include "peer/door.hpp"
@@ -55,16 +56,20 @@ std::optional<Error> check_entrance(const PeerOptions& options) {
                "it: start the run on a reachable machine, and join it from this one.");
 }
 
-std::optional<Error> check_length(const RunPlan& plan, const Values& state) {
+std::optional<Error> check_length(const RunPlan& plan, std::uint64_t given) {
   const std::uint64_t length = plan.elements + plan.attachments;
-  if (state.size() == length) return std::nullopt;
-  return Error(ErrorCode::invalid_argument,
-               fmt::format("The given state has {} values, but the run's state has {}.",
-                           state.size(), length));
+  if (given == length) return std::nullopt;
+  return Error(
+      ErrorCode::invalid_argument,
+      fmt::format("The given state has {} values, but the run's state has {}.", given, length));
 }
 
 std::optional<Error> check_request(const RunPlan& plan, const StepRequest& request) {
-  const std::uint64_t length = request.what == Averaged::state ? plan.elements : plan.changes;
+  if (request.fragment >= plan.fragments) {
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("This run has no fragment {}: use fragment_at().", request.fragment));
+  }
+  const std::uint64_t length = length_of(plan, request.what, request.fragment);
   if (request.values.size() != length) {
     return Error(ErrorCode::invalid_argument,
                  "This run averages " + std::to_string(length) +
@@ -174,7 +179,9 @@ StepHandle Peer::average(StepRequest request) {
 }
 
 Result<void> Peer::offer_state(RunState state, Offering offering) {
-  if (auto problem = check_length(plan(), state.values)) return *std::move(problem);
+  std::uint64_t length = state.values.size();
+  for (const Values& part : state.more) length += part.size();
+  if (auto problem = check_length(plan(), length)) return *std::move(problem);
   door_->offer(std::move(state), offering);
   // Whoever has a state to give goes on without the one that it did not get in time.
   const std::unique_lock nobody_downloads(door_->downloading(), std::try_to_lock);
@@ -188,8 +195,8 @@ Result<void> Peer::offer_state(RunState state, Offering offering) {
 Result<RunState> Peer::download_state(Duration patience, Values own) {
   std::optional<OwnState> known;
   if (!own.empty()) {
-    if (auto problem = check_length(plan(), own)) return *std::move(problem);
-    known.emplace(own);
+    if (auto problem = check_length(plan(), own.size())) return *std::move(problem);
+    known.emplace(std::move(own));
   }
   const std::lock_guard turn(door_->downloading());
   return door_->run<Result<RunState>>(left(), [&](Participant& participant, Time now) {

@@ -153,7 +153,7 @@ TEST(Peer, AStateOfAnotherLengthIsNoneToOffer) {
 
 TEST(Peer, AStateThatNobodyCouldDownloadIsRefused) {
   RunPlan plan = small_plan();
-  plan.elements = 10'000'000'000;
+  plan.elements = 300'000'000'000;
   const auto refused = Peer::start_run(plan, {});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code(), ErrorCode::invalid_argument);

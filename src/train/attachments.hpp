@@ -5,10 +5,8 @@
 #include <algorithm>
 #include <functional>
 #include <span>
-#include <vector>
 
 #include "moshpit/trained_model.hpp"
-#include "moshpit/values.hpp"
 
 namespace moshpit {
 
@@ -31,13 +29,6 @@ class Attachments {
     if (values_.empty()) return;
     std::ranges::copy(values.last(size()), values_.begin());
     store_(values_);
-  }
-
-  Values appended_to(Values state) const {
-    if (values_.empty()) return state;
-    return Values::written(state.size() + size(), {}, [&](std::span<float> all) {
-      std::ranges::copy(read(), std::ranges::copy(state, all.begin()).out);
-    });
   }
 
  private:

@@ -29,7 +29,7 @@ double noted_amount(const Checkpoint& checkpoint, std::string_view name) {
 }
 
 void add_partial_period(Checkpoint& checkpoint, PartialPeriod period) {
-  if (period.steps == 0 || !all_finite(period.parameters)) return;
+  if ((period.steps == 0 && period.parameters.empty()) || !all_finite(period.parameters)) return;
   checkpoint.notes.emplace_back(period_steps_note, std::to_string(period.steps));
   if (period.parameters.empty()) return;
   checkpoint.notes.emplace_back(period_samples_note, fmt::format("{}", period.samples));

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "train/memory_check.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -114,6 +116,8 @@ Result<TrainedModel> fit_to_plan(const RunPlan& plan, TrainedModel model) {
   for (const auto check : {check_layout, check_model, check_attachments}) {
     if (auto problem = check(plan, model)) return *std::move(problem);
   }
+  if (auto problem = check_memory(plan, model.parameters.size(), machine_memory()))
+    return *std::move(problem);
   return model;
 }
 

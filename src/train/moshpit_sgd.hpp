@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <vector>
 
 #include "base/assert.hpp"
 #include "moshpit/trained_model.hpp"
@@ -31,12 +30,14 @@ class MoshpitSgd {
   void discard_work();
   void restart(std::uint64_t step);
 
-  std::span<const float> latest_mean() const { return carried_; }
+  const Values& latest_mean() const { return carried_; }
 
  private:
   TrainedModel model_;
   std::uint64_t last_step_;
-  std::vector<float> carried_;  // the mean from which the work since began
+  bool replaces_;
+  bool shares_means_;  // with late peers
+  Values carried_;     // the mean from which the work since began
   std::optional<SlowMomentum> slow_momentum_;
 };
 

@@ -1,15 +1,21 @@
 #include "train/outer_optimizer.hpp"
 
+#include <vector>
+
 #include "base/assert.hpp"
 #include "base/chunks.hpp"
+#include "train/unshared.hpp"
 
 namespace moshpit {
 
 OuterOptimizer::OuterOptimizer(std::span<const float> parameters, double rate, double momentum)
-    : anchor_(parameters.begin(), parameters.end()),
-      velocity_(parameters.size()),
+    : anchor_(std::vector<float>(parameters.begin(), parameters.end())),
+      velocity_(std::vector<float>(parameters.size())),
       rate_(rate),
       momentum_(momentum) {}
+
+std::span<float> OuterOptimizer::anchor_to_change() { return unshared(anchor_); }
+std::span<float> OuterOptimizer::velocity_to_change() { return unshared(velocity_); }
 
 void OuterOptimizer::change(std::span<const float> parameters, std::span<float> out) const {
   MOSHPIT_ASSERT(parameters.size() == anchor_.size() && out.size() == anchor_.size());
@@ -17,17 +23,20 @@ void OuterOptimizer::change(std::span<const float> parameters, std::span<float> 
 }
 
 void OuterOptimizer::take(const StepOutcome& outcome, bool lone, std::span<const float> snapshot,
-                          std::span<float> parameters) {
+                          std::span<float> parameters, bool replaces) {
   MOSHPIT_ASSERT(parameters.size() == anchor_.size() && snapshot.size() == anchor_.size());
+  const std::span<float> anchor = anchor_to_change();
+  const std::span<float> velocities = velocity_to_change();
   for_each_element(outcome, 0, anchor_.size(), [&](std::size_t i, ChunkOutcome chunk) {
     if (chunk == ChunkOutcome::kept && !lone) return;
-    const float from = chunk == ChunkOutcome::left_out ? anchor_[i] : snapshot[i];
-    const float work = parameters[i] - from;  // that is not in the mean
+    const float from = chunk == ChunkOutcome::left_out ? anchor[i] : snapshot[i];
+    const bool drops_work = replaces && chunk == ChunkOutcome::averaged;
+    const float work = drops_work ? 0 : parameters[i] - from;  // that is not in the mean
     const double mean = outcome.values[i];
-    const double velocity = momentum_ * velocity_[i] + mean;
-    velocity_[i] = static_cast<float>(velocity);
-    anchor_[i] = static_cast<float>(anchor_[i] - rate_ * (mean + momentum_ * velocity));
-    parameters[i] = anchor_[i] + work;
+    const double velocity = momentum_ * velocities[i] + mean;
+    velocities[i] = static_cast<float>(velocity);
+    anchor[i] = static_cast<float>(anchor[i] - rate_ * (mean + momentum_ * velocity));
+    parameters[i] = anchor[i] + work;
   });
 }
 

@@ -9,7 +9,6 @@
 
 #include <cstddef>
 #include <span>
-#include <vector>
 
 #include "moshpit/peer.hpp"
 
@@ -19,8 +18,11 @@ class OuterOptimizer {
  public:
   OuterOptimizer(std::span<const float> parameters, double rate, double momentum);
 
-  std::span<float> anchor() { return anchor_; }
-  std::span<float> velocity() { return velocity_; }
+  // Late peers may hold these. A change then goes into a copy.
+  const Values& anchor() const { return anchor_; }
+  const Values& velocity() const { return velocity_; }
+  std::span<float> anchor_to_change();
+  std::span<float> velocity_to_change();
 
   // The outer gradient: what local steps have taken away from the anchor.
   void change(std::span<const float> parameters, std::span<float> out) const;
@@ -28,13 +30,14 @@ class OuterOptimizer {
   // Takes the mean change of a step that was given the change of `snapshot`, and brings the
   // parameters to the new anchor with the work that is not in it. Of chunks that no round averaged
   // nothing moves, unless `lone`: then this peer's change is the mean. All have the length of the
-  // anchor; the first elements of the outcome are the change.
+  // anchor; the first elements of the outcome are the change. If it `replaces`, the work since
+  // the snapshot is dropped where the mean contains this peer's change.
   void take(const StepOutcome& outcome, bool lone, std::span<const float> snapshot,
-            std::span<float> parameters);
+            std::span<float> parameters, bool replaces);
 
  private:
-  std::vector<float> anchor_;
-  std::vector<float> velocity_;
+  Values anchor_;
+  Values velocity_;
   double rate_;
   double momentum_;
 };

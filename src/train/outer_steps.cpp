@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/chunks.hpp"
+#include "base/fragments.hpp"
 #include "base/norms.hpp"
 #include "train/model_memory.hpp"
 
@@ -12,8 +13,8 @@ namespace moshpit {
 OuterSteps::OuterSteps(const RunPlan& plan, TrainedModel model)
     : model_(std::move(model)),
       last_step_(plan.steps),
-      outer_(model_.parameters, plan.outer_rate, plan.outer_momentum),
-      handed_over_(model_.parameters.begin(), model_.parameters.end()) {}
+      replaces_(replaces_local_values(plan)),
+      outer_(model_.parameters, plan.outer_rate, plan.outer_momentum) {}
 
 bool OuterSteps::add_batch(double) {
   if (!has_finite_gradients(model_)) return false;
@@ -29,20 +30,20 @@ Magnitude OuterSteps::update(const LocalWork& work) {
 bool OuterSteps::keeps_finite_state() const { return all_finite(model_.optimizer_state); }
 
 void OuterSteps::write_change(std::span<float> change) {
-  std::ranges::copy(model_.parameters, handed_over_.begin());
+  handed_over_.assign(model_.parameters.begin(), model_.parameters.end());
   outer_.change(model_.parameters, change);
 }
 
 void OuterSteps::take_parameters(const EndedStep& step) {
   const StepOutcome& outcome = step.outcome;
-  const auto anchor = outer_.anchor();
+  const auto anchor = outer_.anchor_to_change();
   // When the run is over all peers are to hold the same, so work that came too late is left out.
   const bool is_over = last_step_ > 0 && outcome.report.step > last_step_;
   const bool keeps_work = step.keeps_work && !is_over;
   for_each_element(outcome, 0, anchor.size(), [&](std::size_t i, ChunkOutcome chunk) {
     if (chunk == ChunkOutcome::kept) return;
     const float work = keeps_work ? model_.parameters[i] - anchor[i] : 0;
-    handed_over_[i] = outcome.values[i] + (handed_over_[i] - anchor[i]);
+    if (!handed_over_.empty()) handed_over_[i] = outcome.values[i] + (handed_over_[i] - anchor[i]);
     anchor[i] = outcome.values[i];
     model_.parameters[i] = anchor[i] + work;
   });
@@ -50,13 +51,15 @@ void OuterSteps::take_parameters(const EndedStep& step) {
 
 void OuterSteps::take_change(const EndedStep& step) {
   model_.fetch(model_.parameters);
-  outer_.take(step.outcome, step.is_lone && step.had_samples, handed_over_, model_.parameters);
+  outer_.take(step.outcome, step.is_lone && step.had_samples, handed_over_, model_.parameters,
+              replaces_);
+  handed_over_ = std::vector<float>();
   model_.store(model_.parameters);
 }
 
 void OuterSteps::discard_work() {
   std::ranges::copy(outer_.anchor(), model_.parameters.begin());
-  std::ranges::copy(outer_.anchor(), handed_over_.begin());
+  if (!handed_over_.empty()) std::ranges::copy(outer_.anchor(), handed_over_.begin());
   std::ranges::fill(model_.optimizer_state, 0.0F);
 }
 

@@ -19,8 +19,8 @@ class OuterSteps {
   bool add_batch(double samples);
   Magnitude update(const LocalWork& work);
   bool keeps_finite_state() const;
-  std::span<float> parameters() { return outer_.anchor(); }
-  std::span<float> optimizer_state() { return outer_.velocity(); }
+  std::span<float> parameters() { return outer_.anchor_to_change(); }
+  std::span<float> optimizer_state() { return outer_.velocity_to_change(); }
   void write_change(std::span<float> change);
   void end_step() {}
   void take_parameters(const EndedStep& step);
@@ -29,11 +29,14 @@ class OuterSteps {
   void discard_work();
   void restart(std::uint64_t step);
 
+  const OuterOptimizer& outer() const { return outer_; }
+
  private:
   TrainedModel model_;
   std::uint64_t last_step_;
+  bool replaces_;
   OuterOptimizer outer_;
-  std::vector<float> handed_over_;  // the parameters whose change the latest step was given
+  std::vector<float> handed_over_;  // the parameters whose change the step under way was given
 };
 
 }  // namespace moshpit

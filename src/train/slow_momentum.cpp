@@ -10,7 +10,7 @@ namespace moshpit {
 
 void SlowMomentum::begin(std::span<const float> parameters, std::uint64_t step) {
   mean_.assign(parameters.begin(), parameters.end());
-  step_ = step;
+  period_ = period_of(step);
   was_shared_ = true;
 }
 
@@ -20,9 +20,10 @@ void SlowMomentum::settle(const StepOutcome& outcome, bool lone, std::span<float
   const StepReport& report = outcome.report;
   const std::uint64_t rounds = report.rounds.size();
   const std::uint64_t dimensions = report.rounds.front().grid.dimensions();
-  const std::uint64_t turn = (dimensions + rounds - 1) / rounds;  // steps, the same for all peers
-  if (report.step % turn != 0) return;
-  const std::uint64_t passed = report.step - std::exchange(step_, report.step);
+  const std::uint64_t turn = (dimensions + rounds - 1) / rounds;  // periods, the same for all peers
+  const std::uint64_t period = period_of(report.step);
+  if (period % turn != 0) return;
+  const std::uint64_t passed = period - std::exchange(period_, period);
   const auto turns = static_cast<double>(std::max<std::uint64_t>(1, passed / turn));
   // From what a peer made alone to what the others made meanwhile is a distance, no movement.
   const bool was_alone = !std::exchange(was_shared_, is_shared(outcome));

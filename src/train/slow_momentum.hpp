@@ -17,7 +17,8 @@ namespace moshpit {
 class SlowMomentum {
  public:
   // part: from 0 to below 1.
-  explicit SlowMomentum(double part) : part_(part) {}
+  explicit SlowMomentum(double part, std::uint32_t fragments = 1)
+      : part_(part), fragments_(fragments) {}
 
   // What a peer has begins anew with these parameters, which are of this step.
   void begin(std::span<const float> parameters, std::uint64_t step);
@@ -26,10 +27,13 @@ class SlowMomentum {
   void settle(const StepOutcome& outcome, bool lone, std::span<float> start, std::span<float> own);
 
  private:
+  std::uint64_t period_of(std::uint64_t step) const { return (step + fragments_ - 1) / fragments_; }
+
   double part_;
-  std::vector<float> mean_;  // when it was added last
-  std::uint64_t step_ = 0;   // and at which step
-  bool was_shared_ = true;   // with others
+  std::uint32_t fragments_;
+  std::vector<float> mean_;   // when it was added last
+  std::uint64_t period_ = 0;  // and in which period
+  bool was_shared_ = true;    // with others
 };
 
 }  // namespace moshpit

@@ -26,6 +26,7 @@ struct StepUnderWay {
   bool others_began = false;  // they began it before this peer
   bool repeats = false;       // it is given what all members held after the step before
   LocalWork work{};
+  Values buffers{};  // that a check was given
 
   // Nobody else was met, so what this peer gave is the mean. That does not hold for a change that
   // the others have averaged already: it came too late, and waits for the next step.

@@ -60,8 +60,8 @@ class Trainer::Work {
   }
 
   void take_up(Duration patience, std::optional<std::uint64_t> own_step);
-  Result<RunState> download(Duration patience, const Values& own);
-  Result<RunState> download_once(Duration patience, const Values& own);
+  Result<RunState> download(Duration patience);
+  Result<RunState> download_once(Duration patience, Values own);
   void take_up_the_end();
   void resume(const Checkpoint& checkpoint, const std::vector<float>& state, Duration patience);
   Checkpoint checkpoint();
@@ -87,7 +87,8 @@ class Trainer::Work {
   // Where there is a step to settle and a report to give.
   std::optional<StepReport> settle_where_it_must();
   void offer_settled(const StepReport& report);
-  void offer_own(std::uint64_t step, Values state);
+  void offer_own(std::uint64_t step) { offer_own(step, training_.state_to_offer()); }
+  void offer_own(std::uint64_t step, std::vector<Values> parts);
   void offer(RunState state);
   void adopt(RunState downloaded);
 
@@ -115,32 +116,33 @@ void Trainer::Work::take_up(Duration patience, std::optional<std::uint64_t> own_
   using Standing = Training::Standing;
   const std::uint64_t step = peer_.snapshot().step;
   const bool nobody_went_on = peer_.newest_step() == step;
-  const Values own = training_.state();
-  if (peer_.started_the_run() && nobody_went_on) return offer_own(step, own);
-  Result<RunState> downloaded = download(patience, attachments_.appended_to(own));
+  if (peer_.started_the_run() && nobody_went_on) return offer_own(step);
+  Result<RunState> downloaded = download(patience);
   const bool at_first = peer_.newest_step() == 0;  // the others may have begun meanwhile
   if (!downloaded) {
     const Standing late = own_step ? Standing::behind : Standing::newcomer;
-    training_.load_state(own, own_step.value_or(step), at_first ? Standing::level : late,
-                         training_.work());
-    if (at_first) offer_own(0, own);
+    training_.load_state(training_.state(), own_step.value_or(step),
+                         at_first ? Standing::level : late, training_.work());
+    if (at_first) offer_own(0);
     return;
   }
   // The others may have paused since before this peer's checkpoint.
-  if (own_step && downloaded->work < training_.work()) return offer_own(*own_step, own);
+  if (own_step && downloaded->work < training_.work()) return offer_own(*own_step);
   adopt(*std::move(downloaded));
 }
 
 void Trainer::Work::adopt(RunState downloaded) {
   attachments_.load_from_end_of(downloaded.values);
   training_.take_up(downloaded);
-  offer(std::move(downloaded));
+  if (peer_.plan().fragments == 1) return offer(std::move(downloaded));
+  downloaded.values = {};  // before the fragments are offered, which may be copies
+  offer_own(downloaded.step);
 }
 
 // Whose download outlasts the run has a state of before its end, and the others have the last one.
 // While they still give two earlier ones, they do not offer that yet (transfer/donor.cpp).
-Result<RunState> Trainer::Work::download(Duration patience, const Values& own) {
-  Result<RunState> state = download_once(patience, own);
+Result<RunState> Trainer::Work::download(Duration patience) {
+  Result<RunState> state = download_once(patience, training_.state(attachments_.read()));
   const std::uint64_t last = peer_.plan().steps;
   while (state && last > 0 && peer_.newest_step() >= last && !training_.is_final(*state)) {
     Result<RunState> newer = download_once(patience, state->values);
@@ -152,11 +154,11 @@ Result<RunState> Trainer::Work::download(Duration patience, const Values& own) {
 
 // For as long as anything comes. Where another state is taken, what is here of it may be less than
 // what was here of the one before.
-Result<RunState> Trainer::Work::download_once(Duration patience, const Values& own) {
+Result<RunState> Trainer::Work::download_once(Duration patience, Values own) {
   // What was asked for before is still on its way, and what is asked for anew comes behind it.
   const Duration longer = 2 * std::min(patience, Duration::max() / 2);
   std::uint64_t received = 0;
-  Result<RunState> state = peer_.download_state(patience, own);
+  Result<RunState> state = peer_.download_state(patience, std::move(own));
   while (!state) {
     const auto progress = peer_.snapshot().download;
     if (!progress || progress->bytes_received <= received) break;
@@ -168,10 +170,9 @@ Result<RunState> Trainer::Work::download_once(Duration patience, const Values& o
 
 // Its last batch outlasted the run.
 void Trainer::Work::take_up_the_end() {
-  const Result<RunState> state =
-      download(final_state_takes, attachments_.appended_to(training_.state()));
+  Result<RunState> state = download(final_state_takes);
   if (!state || !training_.is_final(*state)) return;
-  adopt(*state);
+  adopt(*std::move(state));
 }
 
 // The run may have gone on without this peer: then what others have is worth more.
@@ -184,7 +185,8 @@ void Trainer::Work::resume(const Checkpoint& checkpoint, const std::vector<float
                        noted_amount(checkpoint, work_note));
   if (peer_.newest_step() > checkpoint.step) return take_up(patience, checkpoint.step);
   training_.continue_period(partial_period_in(checkpoint));
-  offer_own(checkpoint.step, state);
+  if (peer_.plan().fragments > 1) return offer_own(checkpoint.step);
+  offer_own(checkpoint.step, {Values(state)});
 }
 
 Checkpoint Trainer::Work::checkpoint() {
@@ -302,24 +304,28 @@ Result<StepReport> Trainer::Work::settle() {
 
 // What a step of the state settled is held by several donors, byte for byte. Between two of them a
 // newcomer is better off with what one peer has now, if it is level: whoever begins from old
-// parameters has the wrong gradients. So is it where there is only one.
+// parameters has the wrong gradients. So is it where there is only one. Fragments are offered
+// after each step, which costs no copy and lets go of their previous values.
 void Trainer::Work::offer_settled(const StepReport& report) {
   auto settled = training_.take_settled();
-  const bool due = RealLoop::now() >= offer_again_;
+  const bool due = peer_.plan().fragments > 1 || RealLoop::now() >= offer_again_;
   is_behind_ = !due && (!settled || met_nobody(report));
   if (is_behind_) return;
   if (training_.is_final({report.step, {}}) && !training_.has_final_state()) return;
   if (!settled && training_.standing() != Training::Standing::level) return;
   const Time began = RealLoop::now();
-  offer_own(training_.steps_begun(), settled ? *std::move(settled) : training_.state());
+  offer_own(training_.steps_begun(),
+            settled ? std::vector{*std::move(settled)} : training_.state_to_offer());
   const Time now = RealLoop::now();
   const auto elements = static_cast<double>(peer_.plan().elements);
   const Duration hashing = from_seconds(elements / elements_hashed_a_second);
   offer_again_ = now + offering_pause * (now - began + hashing);
 }
 
-void Trainer::Work::offer_own(std::uint64_t step, Values state) {
-  offer({step, attachments_.appended_to(std::move(state)), training_.work()});
+void Trainer::Work::offer_own(std::uint64_t step, std::vector<Values> parts) {
+  const std::span<const float> attached = attachments_.read();
+  parts.emplace_back(std::vector<float>(attached.begin(), attached.end()));
+  offer({.step = step, .values = {}, .work = training_.work(), .more = std::move(parts)});
 }
 
 // Who comes when the run is over takes what is offered then for its end.
@@ -371,8 +377,7 @@ Result<StepReport> Trainer::Work::close() {
     if (settled->rounds.empty()) continue;  // what to average is chosen anew
     report = *std::move(settled);
   }
-  if (is_behind_ && training_.has_final_state())
-    offer_own(training_.steps_begun(), training_.state());
+  if (is_behind_ && training_.has_final_state()) offer_own(training_.steps_begun());
   return report;
 }
 

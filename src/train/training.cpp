@@ -1,11 +1,14 @@
-// Training: batches, and when and with what a step begins. training_settle.cpp applies its outcome.
+// Training: batches, and when and with what a step begins. training_settle.cpp applies its outcome,
+// and training_state.cpp hands the state out and loads it.
 #include "train/training.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <memory>
 
 #include "base/assert.hpp"
+#include "base/fragments.hpp"
 #include "base/hash.hpp"
 #include "base/norms.hpp"
 #include "codec/finite.hpp"
@@ -31,48 +34,52 @@ void zero_unless_finite(std::span<float> values) {
   if (!all_finite(values)) std::ranges::fill(values, 0.0f);
 }
 
-// The steps up to this one that take in work.
-double steps_of_work(const RunPlan& plan, std::uint64_t step) {
-  const std::uint64_t of_the_state = plan.changes > 0 ? step / plan.state_every : 0;
-  return static_cast<double>(step - of_the_state);
+std::vector<Fragment> fragments_of(const RunPlan& plan, const TrainedModel& model,
+                                   std::uint64_t step) {
+  const std::size_t shared =
+      plan.mode == TrainingMode::outer ? model.parameters.size() : model.optimizer_state.size();
+  MOSHPIT_ASSERT(model.gradients.size() == model.parameters.size());
+  MOSHPIT_ASSERT(model.parameters.size() + model.statistics.size() + shared == plan.elements);
+  fetch_state(model);
+  std::vector<Fragment> fragments;
+  for (std::uint32_t i = 0; i < plan.fragments; ++i) {
+    fragments.push_back(make_fragment(plan, model, i, step));
+  }
+  return fragments;
+}
+
+// Without the buffers, which differ from peer to peer.
+std::uint64_t checksum_of_replica(Fragment& fragment) {
+  const auto state = state_of(fragment);
+  return checksum(std::as_bytes(state[0])) ^ std::rotl(checksum(std::as_bytes(state[2])), 1);
 }
 
 }  // namespace
-
-Training::AnyMode Training::mode_of(const RunPlan& plan, const TrainedModel& model,
-                                    std::uint64_t step) {
-  static_assert(Mode<MoshpitSgd> && Mode<CollectiveBatch> && Mode<OuterSteps>);
-  fetch_state(model);
-  if (plan.mode == TrainingMode::collective) return CollectiveBatch(plan, model);
-  if (plan.mode == TrainingMode::outer) return OuterSteps(plan, model);
-  return MoshpitSgd(plan, model, step);
-}
 
 Training::Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, Standing standing,
                    Time now)
     : plan_(std::move(plan)),
       model_(std::move(model)),
-      mode_(mode_of(plan_, model_, steps_begun)),
+      fragments_(fragments_of(plan_, model_, steps_begun)),
       buffers_(model_.statistics),
       steps_begun_(steps_begun),
       began_(now) {
-  MOSHPIT_ASSERT(model_.gradients.size() == model_.parameters.size());
-  MOSHPIT_ASSERT(model_.parameters.size() + model_.statistics.size() +
-                     shared_optimizer_state().size() ==
-                 plan_.elements);
-  lineage_.restart(standing, 0);
-  if (has_replicas()) lineage_.note_replica(shared_parameters());
+  for (Fragment& fragment : fragments_) {
+    fragment.lineage.restart(standing, 0);
+    if (has_replicas()) fragment.lineage.note_replica(state_of(fragment)[0]);
+  }
 }
 
 void Training::add_batch(double samples) {
-  all_agreed_ = false;
+  for (Fragment& fragment : fragments_) fragment.all_agreed = false;
   ++local_steps_;
   ++batches_since_;
   if (samples == 0) return;  // it only takes part in the steps that others begin
   ++steps_since_;
-  if (std::visit([&](auto& mode) { return mode.add_batch(samples); }, mode_)) {
+  // The optimizer steps the whole model, whichever fragment calls it.
+  if (std::visit([&](auto& mode) { return mode.add_batch(samples); }, fragments_.front().mode)) {
     fresh_samples_ += samples;
-    waiting_ += {samples, 1};
+    for (Fragment& fragment : fragments_) fragment.waiting += {samples, 1};
     return;
   }
   ++dropped_;
@@ -80,13 +87,27 @@ void Training::add_batch(double samples) {
                  "A batch had NaN or infinite gradients and was skipped. If most batches do, "
                  "training has diverged: lower the learning rate."});
   model_.fetch(model_.statistics);
+  repair_buffers();
+}
+
+// Requires: they are fetched.
+void Training::repair_buffers() {
   if (buffers_.repair()) model_.store(model_.statistics);
 }
 
-// 1 when a period of local steps is complete.
+Fragment& Training::fragment_of(const StepUnderWay& step) {
+  return fragments_[fragment_at(plan_, step.number)];
+}
+
+// 1 when the local steps before the next averaging step are complete.
 double Training::part_of_period(const Run& run) const {
-  if (plan_.period_time == Duration{0}) return static_cast<double>(steps_since_) / plan_.period;
-  return steps_since_ == 0 ? 0 : seconds(run.now - began_) / seconds(plan_.period_time);
+  if (plan_.period_time == Duration{0}) {
+    const std::uint64_t next = (under_way_ ? under_way_->number : steps_begun_) + 1;
+    const std::uint64_t due = share_of(plan_, plan_.period, fragment_at(plan_, next)).size();
+    return static_cast<double>(steps_since_) / static_cast<double>(due);
+  }
+  if (steps_since_ == 0) return 0;
+  return plan_.fragments * seconds(run.now - began_) / seconds(plan_.period_time);
 }
 
 bool Training::is_due(const Run& run) const {
@@ -97,16 +118,24 @@ bool Training::is_due(const Run& run) const {
   return makes_local_steps() ? part_of_period(run) >= 1 : run.batch_reached && batches_since_ > 0;
 }
 
+// In any unit. Fragments that do not divide the period have unequal shares of it.
+double Training::work_until(std::uint64_t step) const {
+  const bool has_shares = plan_.fragments > 1 && plan_.period_time == Duration{0};
+  return static_cast<double>(has_shares ? local_steps_until(plan_, step)
+                                        : steps_of_work(plan_, step));
+}
+
 // The last step only hands over what is left. Peers that make each optimizer step together must use
 // the same learning rate for it, so they count only the steps that they have made.
 double Training::progress(const Run& run) const {
   if (plan_.steps == 0) return 0;
-  const double all = steps_of_work(plan_, plan_.steps - 1);
-  double done = steps_of_work(plan_, steps_begun_);
+  const double all = work_until(plan_.steps - 1);
+  double done = work_until(steps_begun_);
   if (makes_local_steps()) {
-    const double begun = steps_of_work(plan_, under_way_ ? under_way_->number : steps_begun_);
-    done =
-        std::max(begun + std::min(1.0, part_of_period(run)), steps_of_work(plan_, run.newest_step));
+    const std::uint64_t begun = under_way_ ? under_way_->number : steps_begun_;
+    const double next = std::max(1.0, work_until(begun + 1) - work_until(begun));
+    done = std::max(work_until(begun) + next * std::min(1.0, part_of_period(run)),
+                    work_until(run.newest_step));
   }
   return done >= all ? 1 : done / all;
 }
@@ -116,22 +145,32 @@ bool Training::is_over(const Run& run) const {
   return last > 0 && !under_way_ && std::max(steps_begun_ + 1, run.newest_step) >= last;
 }
 
-bool Training::can_join_the_closing(const Run& run) const {
-  return std::max(steps_begun_, run.newest_step) < plan_.steps + closing_steps;
+std::uint64_t Training::last_closing_step() const {
+  return plan_.steps + (1 + closing_steps) * plan_.fragments - 1;
 }
 
-// Moshpit SGD hands over its last work with the first closing step, the others with the last step
-// of the run.
+bool Training::is_final_step(std::uint64_t step) const {
+  return step >= plan_.fragments && is_closing(plan_, step + 1 - plan_.fragments);
+}
+
+bool Training::can_join_the_closing(const Run& run) const {
+  return std::max(steps_begun_, run.newest_step) < last_closing_step();
+}
+
+// Moshpit SGD hands over its last work with the first closing steps, the others before those.
 std::optional<StepRequest> Training::begin_closing(Run run) {
-  if (steps_begun_ >= plan_.steps + closing_steps) return std::nullopt;
+  if (steps_begun_ >= last_closing_step()) return std::nullopt;
+  const std::uint64_t first_closing = plan_.steps + plan_.fragments;
   // A peer that begins the closing and lacks no work has the run's model, even if nobody else
   // comes. The others have to meet somebody.
-  if (!is_closing(std::max(steps_begun_, run.newest_step))) {
-    const std::uint64_t last_work = has_replicas() ? plan_.steps : plan_.steps - 1;
-    has_final_state_ =
-        steps_begun_ >= last_work && steps_lacking_ == 0 && standing() != Standing::newcomer;
+  if (std::max(steps_begun_, run.newest_step) < first_closing) {
+    const std::uint64_t last_work = (has_replicas() ? first_closing : plan_.steps) - 1;
+    for (Fragment& fragment : fragments_) {
+      fragment.has_final_state = steps_begun_ >= last_work && fragment.steps_lacking == 0 &&
+                                 standing() != Standing::newcomer;
+    }
   }
-  run.newest_step = std::max(run.newest_step, has_replicas() ? plan_.steps : plan_.steps + 1);
+  run.newest_step = std::max(run.newest_step, has_replicas() ? plan_.steps : first_closing);
   StepRequest request = begin(run);
   request.unhurried = true;
   request.content = checksum(std::as_bytes(std::span(request.values)));
@@ -146,54 +185,72 @@ StepRequest Training::begin(const Run& run) {
   step.takes_work = step.what == Averaged::change || !has_replicas();
   // To the run's last step all are called before anybody begins it.
   step.others_began = run.newest_step > steps_begun_ && step.number != plan_.steps;
-  step.repeats = std::exchange(all_agreed_, false) && step.what == Averaged::state;
-  Submission submission{step.repeats ? lineage_.provenance({}, {}) : inspect(step), {}};
-  if (step.what == Averaged::change && lineage_.is_state_needed()) {
-    Values state = Values::written(plan_.elements, {}, [this](auto out) { write_state(out); });
-    if (all_finite(state)) submission.state = std::move(state);
-  }
+  Fragment& fragment = fragment_of(step);
+  step.repeats = std::exchange(fragment.all_agreed, false) && step.what == Averaged::state;
+  Submission submission = submit(step);
   if (step.takes_work) {
-    step.work = std::exchange(waiting_, {});
+    step.work = std::exchange(fragment.waiting, {});
     fresh_samples_ = 0;
   }
   under_way_ = step;
   began_ = run.now;
   local_steps_given_ = local_steps_;
   batches_since_ = steps_since_ = 0;
-  if (!step.repeats) snapshot_ = contribution(step.what);
+  snapshot_ = contribution(step);
+  const bool compares = step.what == Averaged::state && is_check(plan_, step.number);
   return {.what = step.what,
           .values = snapshot_,
           .weight = weight_of(step),
           .step = step.number,
-          .submission = std::make_shared<const Submission>(std::move(submission))};
+          .content = compares ? checksum_of_replica(fragment) : 0,
+          .submission = std::make_shared<const Submission>(std::move(submission)),
+          .fragment = fragment.index};
 }
 
-Magnitude Training::update(const LocalWork& work) {
-  return std::visit([&](auto& mode) { return mode.update(work); }, mode_);
+Submission Training::submit(StepUnderWay& step) {
+  Fragment& fragment = fragment_of(step);
+  Submission submission{step.repeats ? fragment.lineage.provenance({}, {}) : inspect(step), {}};
+  const bool checks = submission.provenance.is_check = is_check(plan_, step.number);
+  if (checks) {
+    const std::span<const float> buffers = fragment.model.statistics;
+    submission.buffers = step.buffers = std::vector<float>(buffers.begin(), buffers.end());
+  }
+  if (step.what == Averaged::change && (checks || fragment.lineage.is_state_needed())) {
+    Values state = Values::written(length_of(plan_, Averaged::state, fragment.index), {},
+                                   [&](std::span<float> out) { write_state(fragment, out); });
+    if (all_finite(state)) submission.state = std::move(state);
+  }
+  return submission;
 }
 
 // Nothing if a value is not finite.
 std::optional<Provenance> Training::measure(const StepUnderWay& step) {
-  const Magnitude of_update = step.takes_work ? update(waiting_) : Magnitude();
+  Fragment& fragment = fragment_of(step);
+  const auto [parameters, buffers, optimizer_state] = state_of(fragment);
+  const Magnitude of_update = step.takes_work ? update_of(fragment, fragment.waiting) : Magnitude();
   Magnitude of_estimates;
-  if (step.what == Averaged::state) {
-    of_estimates.norm = std::hypot(norm_of(model_.statistics), norm_of(shared_optimizer_state()));
+  if (step.what == Averaged::state || is_check(plan_, step.number)) {
+    of_estimates.norm = std::hypot(norm_of(buffers), norm_of(optimizer_state));
   }
-  const bool is_finite = std::isfinite(of_update.norm) && std::isfinite(of_estimates.norm) &&
-                         (!has_replicas() || lineage_.note_movement(shared_parameters())) &&
-                         std::visit([](auto& mode) { return mode.keeps_finite_state(); }, mode_);
+  const bool is_finite =
+      std::isfinite(of_update.norm) && std::isfinite(of_estimates.norm) &&
+      (!has_replicas() || fragment.lineage.note_movement(parameters)) &&
+      std::visit([](auto& mode) { return mode.keeps_finite_state(); }, fragment.mode);
   if (!is_finite) return std::nullopt;
-  if (const auto* const local = std::get_if<MoshpitSgd>(&mode_)) {
-    lineage_.note_parameters({norm_of(local->latest_mean()), of_update.scale});
+  if (const auto* const local = std::get_if<MoshpitSgd>(&fragment.mode)) {
+    fragment.lineage.note_parameters({norm_of(local->latest_mean()), of_update.scale});
   }
-  return lineage_.provenance(of_update, of_estimates);
+  return fragment.lineage.provenance(of_update, of_estimates);
 }
 
 // Makes sure that all that the step is given is finite.
 Provenance Training::inspect(const StepUnderWay& step) {
-  fetch_state(model_);
-  if (buffers_.repair()) model_.store(model_.statistics);
-  buffers_.note();
+  Fragment& fragment = fragment_of(step);
+  fetch_state(fragment.model);
+  if (!fragment.model.statistics.empty()) {
+    repair_buffers();
+    buffers_.note();
+  }
   if (auto provenance = measure(step)) return *std::move(provenance);
   ++dropped_;
   warnings_.add({"diverged",
@@ -201,119 +258,41 @@ Provenance Training::inspect(const StepUnderWay& step) {
                  "work since the last averaging step was dropped. If this repeats, training has "
                  "diverged: lower the learning rate."});
   discard_work();
+  const auto state = state_to_change(fragment);
   // There is nothing to go back to.
-  if (!all_finite(shared_parameters())) {
-    std::ranges::fill(shared_parameters(), 0.0f);
-    std::visit([&](auto& mode) { mode.restart(steps_begun_); }, mode_);
-    lineage_.restart(Standing::newcomer, 0);
+  if (!all_finite(state[0])) {
+    std::ranges::fill(state[0], 0.0f);
+    std::visit([&](auto& mode) { mode.restart(steps_begun_); }, fragment.mode);
+    fragment.lineage.restart(Standing::newcomer, 0);
   }
-  zero_unless_finite(shared_optimizer_state());
-  if (has_replicas()) lineage_.note_replica(shared_parameters());
+  zero_unless_finite(state[2]);
+  if (has_replicas()) fragment.lineage.note_replica(state[0]);
   store_state(model_);
-  return lineage_.provenance({}, {});
+  return fragment.lineage.provenance({}, {});
 }
 
 // The group may lower it (average/verdict.hpp).
-double Training::weight_of(const StepUnderWay& step) const {
+double Training::weight_of(const StepUnderWay& step) {
   if (standing() == Standing::newcomer) return 0;
   if (!step.takes_work) return 1;
   const double weight = step.work.samples + (step.what == Averaged::state ? least_weight : 0);
-  const double age = std::max(1.0, static_cast<double>(steps_in_vain_) / steps_that_add_up);
-  return std::min(weight, plan_.weight_limit) / age;
+  const auto in_vain = static_cast<double>(fragment_of(step).steps_in_vain);
+  return std::min(weight, plan_.weight_limit) / std::max(1.0, in_vain / steps_that_add_up);
 }
 
 // Where the one before lay, unless somebody still holds that.
-Values Training::contribution(Averaged what) {
-  const bool is_state = what == Averaged::state;
+Values Training::contribution(const StepUnderWay& step) {
+  Fragment& fragment = fragment_of(step);
+  if (step.repeats && fragments_.size() == 1) return snapshot_;
+  if (step.repeats) fetch_state(fragment.model);
   const auto write = [&](std::span<float> out) {
-    if (is_state) return write_state(out);
-    std::visit([&](auto& mode) { mode.write_change(out); }, mode_);
+    if (step.what == Averaged::state) return write_state(fragment, out);
+    std::visit([&](auto& mode) { mode.write_change(out); }, fragment.mode);
   };
-  return Values::written(is_state ? plan_.elements : model_.parameters.size(), std::move(snapshot_),
-                         write);
-}
-
-std::span<float> Training::shared_parameters() {
-  return std::visit([](auto& mode) { return mode.parameters(); }, mode_);
-}
-
-std::span<float> Training::shared_optimizer_state() {
-  return std::visit([](auto& mode) { return mode.optimizer_state(); }, mode_);
-}
-
-void Training::write_state(std::span<float> state) {
-  auto next = state.begin();
-  for (const auto part : {shared_parameters(), model_.statistics, shared_optimizer_state()}) {
-    next = std::ranges::copy(part, next).out;
-  }
-}
-
-// No group has judged the latest local work yet. It is in the buffers, and in Moshpit SGD in all of
-// the state.
-std::vector<float> Training::state() {
-  fetch_state(model_);
-  if (buffers_.repair()) model_.store(model_.statistics);
-  std::vector<float> state(plan_.elements);
-  write_state(state);
-  LocalWork work = waiting_;
-  if (under_way_) work += under_way_->work;
-  const bool is_broken =
-      makes_local_steps() && (lineage_.is_far_out(update(work), plan_.outlier_factor) ||
-                              !all_finite(shared_optimizer_state()));
-  if (!is_broken) return state;
-  if (const auto* const local = std::get_if<MoshpitSgd>(&mode_)) {
-    std::fill(std::ranges::copy(local->latest_mean(), state.begin()).out, state.end(), 0.0F);
-  }
-  std::ranges::copy(buffers_.remembered(),
-                    std::span(state).subspan(model_.parameters.size()).begin());
-  return state;
-}
-
-// A period whose averaging step is under way is complete, and is averaged again after a resume.
-PartialPeriod Training::partial_period() {
-  if (!makes_local_steps()) return {};
-  PartialPeriod period;
-  period.steps = under_way_ && under_way_->takes_work ? plan_.period : steps_since_;
-  if (!has_replicas()) return period;
-  LocalWork work = waiting_;
-  if (under_way_) work += under_way_->work;
-  model_.fetch(model_.parameters);
-  if (work.batches == 0 || lineage_.is_far_out(update(work), plan_.outlier_factor)) return {};
-  period.samples = work.samples;
-  period.parameters.assign(model_.parameters.begin(), model_.parameters.end());
-  return period;
-}
-
-void Training::continue_period(const PartialPeriod& period) {
-  steps_since_ = period.steps;
-  if (period.parameters.size() != model_.parameters.size()) return;
-  std::ranges::copy(period.parameters, model_.parameters.begin());
-  model_.store(model_.parameters);
-  waiting_ = {period.samples, period.steps};
-}
-
-void Training::take_up(const RunState& downloaded) {
-  load_state(std::span(downloaded.values).first(plan_.elements), downloaded.step, Standing::level,
-             downloaded.work);
-}
-
-void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing,
-                          double work) {
-  MOSHPIT_ASSERT(!under_way_ && state.size() == plan_.elements);
-  fetch_state(model_);
-  for (const auto part : {shared_parameters(), model_.statistics, shared_optimizer_state()}) {
-    std::ranges::copy(state.first(part.size()), part.begin());
-    state = state.subspan(part.size());
-  }
-  std::visit([&](auto& mode) { mode.restart(step); }, mode_);
-  store_state(model_);
-  buffers_.note();
-  lineage_.restart(standing, work);
-  if (has_replicas()) lineage_.note_replica(shared_parameters());
-  all_agreed_ = false;
-  has_final_state_ = is_closing(step) && standing != Standing::newcomer;
-  steps_begun_ = std::max(steps_begun_, step);
-  steps_lacking_ = steps_begun_ - step;
+  const Values values =
+      Values::written(length_of(plan_, step.what, fragment.index), std::move(snapshot_), write);
+  // A closing step that changes nothing then keeps the memory and the digests of the offered state.
+  return is_closing(plan_, step.number) && values == fragment.mean ? fragment.mean : values;
 }
 
 }  // namespace moshpit

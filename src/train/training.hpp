@@ -10,16 +10,13 @@
 #include <span>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "moshpit/peer.hpp"
 #include "moshpit/trained_model.hpp"
 #include "train/buffers.hpp"
-#include "train/collective_batch.hpp"
+#include "train/fragment.hpp"
 #include "train/lineage.hpp"
-#include "train/moshpit_sgd.hpp"
-#include "train/outer_steps.hpp"
 #include "train/partial_period.hpp"
 #include "train/step_under_way.hpp"
 #include "train/warnings.hpp"
@@ -73,15 +70,19 @@ class Training {
   bool can_join_the_closing(const Run& run) const;
   // Whether this peer has the model that the run ended with. If it has not after the closing steps,
   // it is to take_up() that model from the others.
-  bool has_final_state() const { return has_final_state_; }
-  // Whether the state is of one of those steps.
-  bool is_final(const RunState& state) const { return is_closing(state.step); }
+  bool has_final_state() const;
+  // Whether every fragment of the state has been through one of those steps.
+  bool is_final(const RunState& state) const { return is_final_step(state.step); }
 
   // The state as a newcomer needs it: what the last settled step of the state gave to all of a
-  // group, byte for byte; taken out once. Nothing if there is none that is new.
+  // group, byte for byte; taken out once. Nothing if there is none that is new, and with
+  // several fragments.
   std::optional<Values> take_settled() { return std::exchange(settled_, std::nullopt); }
   // As take_settled(), but as it is now, and without local work that is plainly broken.
-  std::vector<float> state();
+  std::vector<float> state(std::span<const float> followed_by = {});
+  // The state for late peers, in parts that follow each other. With several fragments it is what
+  // their latest steps settled, and no copy.
+  std::vector<Values> state_to_offer();
   // The same, as it was at this step of the run, after so many samples. Requires: no step is under
   // way, plan.elements values.
   void load_state(std::span<const float> state, std::uint64_t step, Standing standing,
@@ -93,14 +94,17 @@ class Training {
   void take_up(const RunState& downloaded);
 
   std::size_t parameters() const { return model_.parameters.size(); }
-  Standing standing() const { return lineage_.standing(); }
-  double work() const { return lineage_.work(); }  // the samples behind the state
+  Range parameters_in(std::uint32_t fragment) const { return fragments_[fragment].ranges[0]; }
+  Standing standing() const;  // the worst of any fragment
+  double work() const;        // the samples that are behind every fragment of the state
   std::uint64_t steps_begun() const { return steps_begun_; }
   std::uint64_t local_steps() const { return local_steps_; }  // batches
   // How many of them were in what the latest averaging step was given.
   std::uint64_t local_steps_given() const { return local_steps_given_; }
   // Work that is in no average yet, in samples.
-  double samples_since_step() const { return waiting_.samples; }
+  double samples_since_step() const {
+    return fragments_[fragment_at(plan_, steps_begun_ + 1)].waiting.samples;
+  }
   // Without the work of earlier steps that came to nothing.
   double fresh_samples() const { return fresh_samples_; }
   // Batches that were not finite, and periods of local work that were broken.
@@ -108,43 +112,44 @@ class Training {
   std::vector<std::string> take_warnings() { return warnings_.take(); }
 
  private:
-  using AnyMode = std::variant<MoshpitSgd, CollectiveBatch, OuterSteps>;
-  static AnyMode mode_of(const RunPlan& plan, const TrainedModel& model, std::uint64_t step);
-
   // Whether all peers hold the same parameters between steps, and average changes of them.
   bool has_replicas() const { return plan_.mode != TrainingMode::moshpit_sgd; }
   bool makes_local_steps() const { return plan_.mode != TrainingMode::collective; }
-  bool is_closing(std::uint64_t step) const { return plan_.steps > 0 && step > plan_.steps; }
+  bool is_final_step(std::uint64_t step) const;
+  std::uint64_t last_closing_step() const;
+  Fragment& fragment_of(const StepUnderWay& step);
+  double work_until(std::uint64_t step) const;
   double part_of_period(const Run& run) const;
 
-  std::span<float> shared_parameters();
-  std::span<float> shared_optimizer_state();
-  Magnitude update(const LocalWork& work);
   std::optional<Provenance> measure(const StepUnderWay& step);
   Provenance inspect(const StepUnderWay& step);
-  double weight_of(const StepUnderWay& step) const;
-  void write_state(std::span<float> state);
-  Values contribution(Averaged what);
+  Submission submit(StepUnderWay& step);
+  double weight_of(const StepUnderWay& step);
+  Values contribution(const StepUnderWay& step);
+
+  void repair_buffers();
+  LocalWork work_in_no_average(const Fragment& fragment) const;
+  StateParts<std::span<const float>> sound_state_of(Fragment& fragment);
+  void fill_offer(Fragment& fragment);
 
   void apply(const StepUnderWay& step, StepOutcome& outcome);
-  void take_state(const EndedStep& step);
-  void take_group_state(const Values& state, bool keeps_work);
+  void count_lacking(const StepUnderWay& step, std::uint64_t before, bool is_common);
+  void keep_settled(const StepUnderWay& step, StepOutcome& outcome);
+  void warn_if_late(const StepUnderWay& step);
+  void take_state(Fragment& fragment, const EndedStep& step);
+  void take_group_state(Fragment& fragment, const Values& state, bool keeps_work);
+  void take_buffers(const StepUnderWay& step, const Review& review, bool keeps_work);
   void put_back(const StepUnderWay& step);
   void discard_work();
 
   RunPlan plan_;
   TrainedModel model_;
-  AnyMode mode_;
+  std::vector<Fragment> fragments_;
   Buffers buffers_;
-  Lineage lineage_;
   Warnings warnings_;
   std::optional<StepUnderWay> under_way_;
   Values snapshot_;  // what the latest step was given
   std::optional<Values> settled_;
-  bool all_agreed_ = false;  // the latest step found nothing to average, and nothing changed since
-  bool has_final_state_ = false;
-  // Steps that others made without this peer, less those that it has made alone since.
-  std::uint64_t steps_lacking_ = 0;
   std::uint64_t steps_begun_;
   Time began_;  // the latest step
   std::uint64_t local_steps_ = 0;
@@ -153,9 +158,7 @@ class Training {
   // may take no time at all, and are no reason to begin a step.
   std::uint64_t batches_since_ = 0;
   std::uint64_t steps_since_ = 0;
-  LocalWork waiting_;                // for a step that takes it in
-  double fresh_samples_ = 0;         // of that, since a step was last given any
-  std::uint64_t steps_in_vain_ = 0;  // that did not take it in
+  double fresh_samples_ = 0;  // since a step was last given any
   std::uint64_t dropped_ = 0;
 };
 

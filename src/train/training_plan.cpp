@@ -1,6 +1,7 @@
 // What the ways to train need of a run's plan.
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 
 #include "moshpit/run_plan.hpp"
 #include "moshpit/trained_model.hpp"
@@ -18,9 +19,17 @@ RunPlan plan_for(const TrainedModel& model, TrainingMode mode) {
   plan.frozen = model.frozen;
   plan.layout = model.layout;
   plan.attachments = model.attachments.size();
-  // Gradients of old parameters are worth less, and an outer step wants all the work of its period.
-  if (mode != TrainingMode::moshpit_sgd) plan.overlap = 0;
+  plan.overlap = usual_overlap(plan);
   return plan;
+}
+
+std::uint32_t usual_overlap(const RunPlan& plan) {
+  // Gradients of old parameters are worth less, and an outer step wants all the work of its period.
+  if (plan.mode != TrainingMode::moshpit_sgd && plan.fragments <= 1) return 0;
+  // By time a quick device makes any number of local steps, and would stand still after a few.
+  if (plan.period_time > Duration{0}) return std::numeric_limits<std::uint32_t>::max();
+  const std::uint32_t quarter = plan.period / 4 + (plan.period % 4 > 0 ? 1 : 0);
+  return std::min(quarter, plan.period / std::max(plan.fragments, 1u));
 }
 
 std::uint64_t steps_for(const RunPlan& plan, std::uint64_t local_steps) {
@@ -31,6 +40,7 @@ std::uint64_t steps_for(const RunPlan& plan, std::uint64_t local_steps) {
   const std::uint64_t together = plan.mode == TrainingMode::collective || by_time
                                      ? local_steps
                                      : (local_steps + period - 1) / period;
+  if (plan.fragments > 1) return together * plan.fragments + 1;
   if (plan.mode == TrainingMode::moshpit_sgd) return together + 1;
   return together + together / changes_between_states + 1;
 }

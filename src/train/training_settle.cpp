@@ -1,5 +1,6 @@
 // Training: what the outcome of an averaging step does to the model and to its lineage.
 #include <algorithm>
+#include <fmt/format.h>
 
 #include "base/assert.hpp"
 #include "train/estimates.hpp"
@@ -7,6 +8,27 @@
 #include "train/training.hpp"
 
 namespace moshpit {
+namespace {
+
+// A few local steps do no harm, however short the period is.
+constexpr std::uint64_t harmless_lateness = 4;
+
+StepOutcome all_averaged(const Values& mean) {
+  StepOutcome whole;
+  whole.values = mean;
+  whole.chunks = {ChunkOutcome::averaged};
+  whole.chunk_elements = mean.size();
+  return whole;
+}
+
+Values overwritten(const Values& values, std::size_t first, const Values& part) {
+  return Values::written(values.size(), {}, [&](std::span<float> out) {
+    std::ranges::copy(values, out.begin());
+    std::ranges::copy(part, out.subspan(first).begin());
+  });
+}
+
+}  // namespace
 
 // The step is over also if the caller's optimizer throws.
 void Training::settle(StepOutcome outcome) {
@@ -15,117 +37,186 @@ void Training::settle(StepOutcome outcome) {
   MOSHPIT_ASSERT(outcome.review);
   const StepUnderWay step = *under_way_;
   under_way_.reset();
-  std::visit([](auto& mode) { mode.end_step(); }, mode_);
+  Fragment& fragment = fragment_of(step);
+  std::visit([](auto& mode) { mode.end_step(); }, fragment.mode);
   const std::uint64_t before = std::exchange(steps_begun_, outcome.report.step);
   const bool was_newcomer = standing() == Standing::newcomer;
   const Review& review = *outcome.review;
   for (const TrainingWarning& warning : review.warnings) warnings_.add(warning);
   if (review.is_ahead) std::ranges::fill(outcome.chunks, ChunkOutcome::kept);
+  if (step.what == Averaged::state && !review.buffers.empty()) {
+    outcome.values = overwritten(outcome.values, fragment.ranges[0].size(), review.buffers);
+  }
   apply(step, outcome);
-  if (standing() == Standing::newcomer) {
+  if (fragment.lineage.standing() == Standing::newcomer) {
     return warnings_.add(
         {"newcomer",
          "This peer does not have the run's model, so its work is dropped. It needs a "
          "peer that has the model. If all of them are gone, resume from a checkpoint."});
   }
-  if (was_newcomer && plan_.attachments > 0) {
+  if (was_newcomer && standing() != Standing::newcomer && plan_.attachments > 0) {
     warnings_.add({"attachments",
                    "This peer could not download the run's model and got it by averaging, so it "
                    "keeps its own "
                    "integer buffers and constants. If those are random, restart this peer."});
   }
   const bool is_common = replaced_everything(outcome) && is_shared(outcome);
-  steps_lacking_ += steps_begun_ - before - 1;
-  if (is_common && standing() == Standing::level) steps_lacking_ = 0;
-  if (steps_lacking_ > 0) --steps_lacking_;
+  count_lacking(step, before, is_common);
+  if (is_common && step.takes_work) warn_if_late(step);
   if (step.what == Averaged::change) return;
-  has_final_state_ = has_final_state_ || (is_common && is_closing(steps_begun_));
-  const bool is_own = step.is_lone(outcome.report) && !review.is_outlier;
-  if (!all_agreed_ && (replaced_everything(outcome) || is_own))
-    settled_ = std::move(outcome.values);
+  if (is_common && is_closing(plan_, steps_begun_)) fragment.has_final_state = true;
+  keep_settled(step, outcome);
+}
+
+void Training::count_lacking(const StepUnderWay& step, std::uint64_t before, bool is_common) {
+  for (Fragment& one : fragments_) {
+    one.steps_lacking +=
+        turns_of(plan_, one.index, steps_begun_ - 1) - turns_of(plan_, one.index, before);
+  }
+  Fragment& fragment = fragment_of(step);
+  if (is_common && fragment.lineage.standing() == Standing::level) fragment.steps_lacking = 0;
+  if (fragment.steps_lacking > 0) --fragment.steps_lacking;
+}
+
+void Training::warn_if_late(const StepUnderWay& step) {
+  const std::uint64_t period = plan_.period_time > Duration{0} ? step.work.batches : plan_.period;
+  if (!makes_local_steps() || steps_since_ <= std::max(period / 2, harmless_lateness)) return;
+  warnings_.add({"late", fmt::format("An average arrived {} local steps late, in a period of {}. "
+                                     "Such late averages can cancel all that the other peers "
+                                     "contribute: set overlap to a quarter of the period or less, "
+                                     "or use fragments, a longer period or a smaller codec.",
+                                     steps_since_, period)});
+}
+
+// Keeps the result of a step of the state for late peers.
+void Training::keep_settled(const StepUnderWay& step, StepOutcome& outcome) {
+  Fragment& fragment = fragment_of(step);
+  const bool is_own = step.is_lone(outcome.report) && !outcome.review->is_outlier;
+  const bool is_settled = replaced_everything(outcome) || is_own;
+  if (fragments_.size() == 1) {
+    if (!fragment.all_agreed && is_settled) settled_ = std::move(outcome.values);
+    return;
+  }
+  if (fragment.all_agreed && step.repeats) return;
+  fragment.offered = {};
+  fragment.mean = {};
+  if (!is_settled || has_replicas()) return;
+  fragment.mean = outcome.values;
+  std::size_t first = 0;
+  for (std::size_t i = 0; i < fragment.ranges.size(); ++i) {
+    fragment.offered[i] = outcome.values.part(first, fragment.ranges[i].size());
+    first += fragment.ranges[i].size();
+  }
 }
 
 void Training::apply(const StepUnderWay& step, StepOutcome& outcome) {
+  Fragment& fragment = fragment_of(step);
+  Lineage& lineage = fragment.lineage;
   const Review& review = *outcome.review;
   // The work of a newcomer began from nowhere.
-  const bool keeps_work = !review.is_outlier && standing() != Standing::newcomer;
+  const bool keeps_work = !review.is_outlier && lineage.standing() != Standing::newcomer;
   const bool is_lone = keeps_work && step.is_lone(outcome.report);
   const EndedStep ended{outcome, snapshot_, is_lone, step.work.samples > 0, keeps_work};
   // If all members held the same, these are the values that were given, in their place.
-  all_agreed_ = step.what == Averaged::state && keeps_work && batches_since_ == 0 &&
-                replaced_everything(outcome) && outcome.values.data() == snapshot_.data();
+  fragment.all_agreed = step.what == Averaged::state && !is_check(plan_, step.number) &&
+                        keeps_work && batches_since_ == 0 && replaced_everything(outcome) &&
+                        outcome.values.data() == snapshot_.data();
   if (!keeps_work) {
     dropped_ += review.is_outlier ? 1 : 0;
-    fetch_state(model_);
     discard_work();
     store_state(model_);
   } else if (step.is_in_vain(outcome)) {
-    ++steps_in_vain_;
+    ++fragment.steps_in_vain;
     put_back(step);
   } else if (step.takes_work) {
-    steps_in_vain_ = 0;
+    fragment.steps_in_vain = 0;
   }
   const double of_others = step.takes_work && !replaced_nothing(outcome) ? review.samples : 0;
-  lineage_.settle(review, is_lone ? step.work.samples : of_others);
-  if (!review.state.empty()) take_group_state(review.state, keeps_work);
+  lineage.settle(review, is_lone ? step.work.samples : of_others);
+  if (!review.state.empty()) take_group_state(fragment, review.state, keeps_work);
   if (step.what == Averaged::state) {
-    if (!all_agreed_ || !step.repeats) take_state(ended);
-  } else if (standing() != Standing::newcomer) {
-    std::visit([&](auto& mode) { mode.take_change(ended); }, mode_);
+    if (!fragment.all_agreed || !step.repeats) take_state(fragment, ended);
+  } else if (lineage.standing() != Standing::newcomer) {
+    if (!step.buffers.empty()) take_buffers(step, review, keeps_work);
+    std::visit([&](auto& mode) { mode.take_change(ended); }, fragment.mode);
     const bool stepped_together = !makes_local_steps() && !replaced_nothing(outcome);
     const bool has_settings = stepped_together && model_.optimizer_settings;
-    lineage_.note_optimizer_settings(has_settings ? model_.optimizer_settings() : "");
+    lineage.note_optimizer_settings(has_settings ? model_.optimizer_settings() : "");
   }
 }
 
-void Training::take_state(const EndedStep& step) {
+void Training::take_state(Fragment& fragment, const EndedStep& step) {
   const auto take_estimates = [&](std::size_t begin, std::span<float> own) {
     if (step.keeps_work) return apply_to_estimates(step.outcome, begin, step.given, own);
     assign_mean(step.outcome, begin, own);
   };
-  fetch_state(model_);
-  std::visit([&](auto& mode) { mode.take_parameters(step); }, mode_);
-  take_estimates(model_.parameters.size(), model_.statistics);
-  take_estimates(model_.parameters.size() + model_.statistics.size(), shared_optimizer_state());
-  store_state(model_);
-  buffers_.note();
-  if (has_replicas() && !replaced_nothing(step.outcome)) lineage_.note_replica(shared_parameters());
+  fetch_state(fragment.model);
+  std::visit([&](auto& mode) { mode.take_parameters(step); }, fragment.mode);
+  const auto [parameters, buffers, optimizer_state] = state_to_change(fragment);
+  take_estimates(parameters.size(), buffers);
+  take_estimates(parameters.size() + buffers.size(), optimizer_state);
+  store_state(fragment.model);
+  if (!buffers.empty()) buffers_.note();
+  if (has_replicas() && !replaced_nothing(step.outcome)) fragment.lineage.note_replica(parameters);
 }
 
 // It is the state before the step's change. A healthy peer keeps its buffers, which follow its
 // data.
-void Training::take_group_state(const Values& state, bool keeps_work) {
-  StepOutcome whole;
-  whole.values = state;
-  whole.chunks = {ChunkOutcome::averaged};
-  whole.chunk_elements = state.size();
-  fetch_state(model_);
-  std::visit([&](auto& mode) { mode.take_parameters({whole, state}); }, mode_);
-  if (!keeps_work) assign_mean(whole, model_.parameters.size(), model_.statistics);
-  assign_mean(whole, model_.parameters.size() + model_.statistics.size(), shared_optimizer_state());
-  store_state(model_);
-  lineage_.note_replica(shared_parameters());
+void Training::take_group_state(Fragment& fragment, const Values& state, bool keeps_work) {
+  const StepOutcome whole = all_averaged(state);
+  fetch_state(fragment.model);
+  std::visit([&](auto& mode) { mode.take_parameters({whole, state}); }, fragment.mode);
+  const auto [parameters, buffers, optimizer_state] = state_to_change(fragment);
+  if (!keeps_work) assign_mean(whole, parameters.size(), buffers);
+  assign_mean(whole, parameters.size() + buffers.size(), optimizer_state);
+  store_state(fragment.model);
+  fragment.lineage.note_replica(parameters);
+}
+
+// Of a check beside a change.
+void Training::take_buffers(const StepUnderWay& step, const Review& review, bool keeps_work) {
+  Fragment& fragment = fragment_of(step);
+  const std::span<float> own = fragment.model.statistics;
+  Values& mean = fragment.offered[1] = review.buffers;
+  if (!review.state.empty()) {
+    mean = review.state.part(fragment.ranges[0].size(), own.size()).copied();
+  }
+  if (mean.empty()) return;
+  model_.fetch(own);
+  if (keeps_work) {
+    apply_to_estimates(all_averaged(mean), 0, step.buffers, own);
+  } else {
+    std::ranges::copy(mean, own.begin());
+  }
+  model_.store(own);
+  buffers_.note();
 }
 
 void Training::abandon() {
-  std::visit([](auto& mode) { mode.end_step(); }, mode_);
+  for (Fragment& one : fragments_) std::visit([](auto& mode) { mode.end_step(); }, one.mode);
   if (under_way_ && under_way_->takes_work) put_back(*under_way_);
   under_way_.reset();
 }
 
 void Training::put_back(const StepUnderWay& step) {
-  std::visit([&](auto& mode) { mode.put_back(snapshot_, step.work.samples); }, mode_);
-  waiting_ += step.work;
+  Fragment& fragment = fragment_of(step);
+  std::visit([&](auto& mode) { mode.put_back(snapshot_, step.work.samples); }, fragment.mode);
+  fragment.waiting += step.work;
 }
 
-// With all that the optimizer keeps to itself: one moment without the other would make the next
-// step a leap.
+// Of all fragments, because a bad update to one has spoiled the gradients of the others. With all
+// that the optimizer keeps to itself: one moment without the other would make the next step a leap.
+// The caller stores the whole model.
 void Training::discard_work() {
-  std::visit([](auto& mode) { mode.discard_work(); }, mode_);
+  fetch_state(model_);
+  for (Fragment& fragment : fragments_) {
+    std::visit([](auto& mode) { mode.discard_work(); }, fragment.mode);
+    fragment.waiting = {};
+    fragment.steps_in_vain = 0;
+    fragment.all_agreed = false;
+  }
   std::ranges::fill(model_.own_memory, 0.0F);
-  waiting_ = {};
   fresh_samples_ = 0;
-  steps_in_vain_ = 0;
 }
 
 }  // namespace moshpit

@@ -143,7 +143,7 @@ Task<> CatchUp::ask_offers(Contact donor) {
 Task<> CatchUp::ask(Download::Question question, Contact donor) {
   Bytes bytes =
       encode(question.piece ? TrainQuestion(PieceQuestion{question.state, *question.piece})
-                            : TrainQuestion(ManifestQuestion{question.state}));
+                            : TrainQuestion(ManifestQuestion{question.state, question.first}));
   const Time limit = network_.loop().now() + longest_queue;
   auto answer = co_await network_.ask(donor, Protocol::train, std::move(bytes), limit);
   const Time now = network_.loop().now();

@@ -70,7 +70,9 @@ Time Donor::State::needed_until() const {
 }
 
 void Donor::is_level(const PeerId& peer) {
-  for (State& state : states_) state.takers.erase(peer);
+  for (State& state : states_) {
+    if (state.takers.erase(peer) > 0 && state.takers.empty()) state.named_at.reset();
+  }
 }
 
 std::vector<Donor::State>::iterator Donor::let_go_of(std::vector<State>::iterator state) {
@@ -164,7 +166,7 @@ Bytes Donor::offers(const OffersQuestion& question, const PeerId& newcomer) {
 
 Bytes Donor::manifest(const ManifestQuestion& question, const PeerId& taker) {
   const State* state = find(question.state, taker);
-  return state ? encode(StateManifest{state->content.digests()}) : Bytes();
+  return state ? encode(StateManifest{state->content.digests_from(question.first)}) : Bytes();
 }
 
 // The state may be let go of while the piece waits.

@@ -145,6 +145,14 @@ TEST(Donor, AStateIsLetGoSoonAfterWhoTookItAverages) {
   EXPECT_EQ(download.peer->donor.states(), 1u);
 }
 
+TEST(Donor, AStateIsLetGoAtOnceIfWhoTookItAveragesSoon) {
+  Download download;
+  EXPECT_TRUE(download.gives(1));
+  download.peer->donor.is_level(download.newcomer->id());
+  for (int second = 0; second < 4; ++second) download.pass();
+  EXPECT_EQ(download.peer->donor.states(), 1u);
+}
+
 // It looks around every half second, and each of them would hold three states for it.
 TEST(Donor, WhoTakesAnotherStateNeedsNoneOfThisDonor) {
   Download download;

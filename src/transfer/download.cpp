@@ -161,7 +161,8 @@ void Download::ask_manifest(std::vector<Question>& out) {
   Donor& donor = best->second;
   if (!donor.waits()) donor.progressed = now_;
   donor.asked_manifest = true;
-  out.push_back({best->first, choice_->state.state, std::nullopt});
+  out.push_back({best->first, choice_->state.state, std::nullopt,
+                 static_cast<std::uint32_t>(donor.manifest.size())});
 }
 
 void Download::ask_pieces(std::vector<Question>& out) {
@@ -220,7 +221,7 @@ void Download::answered(const Question& question, Bytes answer, Time now) {
   } else if (present && question.piece) {
     take_piece(question.donor, *question.piece, std::move(answer));
   } else if (present) {
-    take_manifest(question.donor, answer);
+    take_manifest(question, answer);
   }
 }
 
@@ -233,10 +234,17 @@ void Download::heard(const PeerId& id, bool with_a_piece) {
       donor.piece_takes ? *donor.piece_takes + (took - *donor.piece_takes) / smoothing : took;
 }
 
-void Download::take_manifest(const PeerId& from, const Bytes& answer) {
+void Download::take_manifest(const Question& question, const Bytes& answer) {
+  const PeerId& from = question.donor;
+  std::vector<Digest>& pages = donors_[from].manifest;
   donors_[from].asked_manifest = false;
-  if (manifest_known_) return;
+  if (manifest_known_ || question.first != pages.size()) return;
   auto manifest = decode_state_manifest(answer);
+  if (manifest) {
+    pages.insert(pages.end(), manifest->pieces.begin(), manifest->pieces.end());
+    if (manifest->pieces.size() == manifest_page && pages.size() < pieces().count()) return;
+    manifest->pieces = std::exchange(pages, {});
+  }
   const StateOffer& state = choice_->state;
   if (!manifest || manifest->pieces.size() != pieces().count() ||
       name_of_state(state.step, state.elements, manifest->pieces) != state.state) {
@@ -310,6 +318,7 @@ void Download::give_back(Donor& donor) {
 void Download::forget(Donor& donor) {
   donor.asked.clear();
   donor.asked_manifest = false;
+  donor.manifest = {};
 }
 
 void Download::drop(const PeerId& id, std::string reason) {

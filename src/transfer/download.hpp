@@ -31,8 +31,8 @@ namespace moshpit {
 // A state and the digests of its pieces, in memory that the download may go on with. To copy it
 // there takes a second for some gigabytes: that is for the caller's thread, not for the loop's.
 struct OwnState {
-  explicit OwnState(const Values& values)
-      : digests(HashedState(values).digests()), content(SharedDraft(Values(values))) {}
+  explicit OwnState(Values values)
+      : digests(HashedState(values).digests()), content(std::move(values)) {}
   std::vector<Digest> digests;
   SharedDraft content;
 };
@@ -54,6 +54,7 @@ class Download {
     PeerId donor;
     Digest state{};
     std::optional<std::uint32_t> piece;  // nothing: the manifest
+    std::uint32_t first = 0;             // of the page of the manifest
   };
   // What is to be asked now. Each is answered once, or failed once.
   std::vector<Question> questions(Time now);
@@ -87,6 +88,7 @@ class Download {
     StateOffers offers;
     std::vector<std::uint32_t> asked;  // pieces of the present state
     bool asked_manifest = false;
+    std::vector<Digest> manifest;  // the pages that it has sent, until they are all
     Time progressed{};  // its last answer, or when it was first asked after it had answered all
     std::optional<Duration> piece_takes;  // smoothed
     bool silent = false;
@@ -112,7 +114,7 @@ class Download {
   Donors::iterator next_to_ask();
   bool worthwhile(const Donor& donor) const;
   void heard(const PeerId& id, bool with_a_piece);
-  void take_manifest(const PeerId& from, const Bytes& answer);
+  void take_manifest(const Question& question, const Bytes& answer);
   void take_piece(const PeerId& from, std::uint32_t piece, Bytes answer);
   void give_back(Donor& donor);
   void forget(Donor& donor);

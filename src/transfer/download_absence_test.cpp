@@ -75,5 +75,21 @@ TEST_F(AlmostThere, WhoHasTheStateNoMoreIsNotWaitedFor) {
   EXPECT_FALSE(waits_for(100ms));
 }
 
+// The state itself would take 17 GB, so the donor lies in the last digest.
+TEST(Download, ALongManifestComesInPagesAndIsCheckedAsAWhole) {
+  const std::uint64_t elements = (manifest_page + 1) * (largest_state_piece / sizeof(float));
+  Download download(start, elements);
+  download.offered(peer(0), {StateOffer{1, elements, Digest{}}}, start);
+  for (const std::size_t first : {std::size_t{0}, manifest_page}) {
+    EXPECT_FALSE(download.was_dropped(peer(0)));
+    const auto questions = download.questions(start);
+    ASSERT_EQ(questions.size(), 1u);
+    EXPECT_EQ(questions[0].first, first);
+    const StateManifest page{std::vector<Digest>(first == 0 ? manifest_page : 1)};
+    download.answered(questions[0], encode(page), start);
+  }
+  EXPECT_TRUE(download.was_dropped(peer(0)));
+}
+
 }  // namespace
 }  // namespace moshpit

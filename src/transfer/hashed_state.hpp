@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <stop_token>
@@ -19,19 +20,28 @@ namespace moshpit {
 class HashedState {
  public:
   // Requires: 1 to state_elements_limit values.
-  explicit HashedState(Values values) : HashedState(std::move(values), {}) {}
-  // The same; nothing if it is stopped meanwhile.
-  static std::optional<HashedState> unless_stopped(Values values, const std::stop_token& stop);
+  explicit HashedState(Values values) : HashedState({std::move(values)}, {}, {}) {}
+  // The same of parts that follow each other; nothing if it is stopped meanwhile. A piece that lies
+  // in the same memory as in the state `before` is not hashed again.
+  static std::optional<HashedState> unless_stopped(std::vector<Values> parts,
+                                                   const std::optional<HashedState>& before,
+                                                   const std::stop_token& stop);
 
-  std::uint64_t elements() const { return values_.size(); }
+  std::uint64_t elements() const { return elements_; }
   const std::vector<Digest>& digests() const { return digests_; }
+  // At most manifest_page of them.
+  std::vector<Digest> digests_from(std::uint64_t first) const;
   // Requires: piece < digests().size().
   ByteView piece(std::uint64_t piece) const;
 
  private:
-  HashedState(Values values, const std::stop_token& stop);
+  HashedState(std::vector<Values> parts, const std::optional<HashedState>& before,
+              const std::stop_token& stop);
+  void join_piece(std::uint64_t piece);
 
-  Values values_;
+  std::uint64_t elements_ = 0;
+  std::map<std::uint64_t, Values> parts_;   // by their first element
+  std::map<std::uint64_t, Values> joined_;  // copies of the pieces that span parts, by number
   std::vector<Digest> digests_;
 };
 

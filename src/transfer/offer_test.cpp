@@ -27,6 +27,19 @@ RunPlan long_plan() {
   return plan;
 }
 
+TEST(Offer, AStateInPartsIsTheSameState) {
+  std::vector<float> all(100'000);
+  for (std::size_t i = 0; i < all.size(); ++i) all[i] = static_cast<float>(i);
+  const Values values = all;
+  std::vector<Values> parts{
+      values.part(0, 9'000), {}, values.part(9'000, 1), values.part(9'001, 90'999)};
+  const auto first = HashedState::unless_stopped(parts, {}, {});
+  EXPECT_EQ(first->digests(), HashedState(all).digests());
+  all[5] = -1;
+  parts[0] = Values(all).part(0, 9'000);
+  EXPECT_EQ(HashedState::unless_stopped(parts, first, {})->digests(), HashedState(all).digests());
+}
+
 TEST(Offer, ALatePeerGetsWhatWasOfferedWithoutWaiting) {
   auto donor = Peer::start_run(long_plan(), {}, 5).value();
   auto late = Peer::join_run(donor.invite(), "", 0, {}).value();
@@ -68,9 +81,9 @@ TEST(Offer, TheLastStateOfARunStandsWhenItsTrainerHasFinished) {
 
 TEST(Offer, AStateWhoseHashingWasStoppedIsNone) {
   std::stop_source stop;
-  EXPECT_TRUE(HashedState::unless_stopped(state_of(1, 10).values, stop.get_token()));
+  EXPECT_TRUE(HashedState::unless_stopped({state_of(1, 10).values}, {}, stop.get_token()));
   stop.request_stop();
-  EXPECT_FALSE(HashedState::unless_stopped(state_of(1, 10).values, stop.get_token()));
+  EXPECT_FALSE(HashedState::unless_stopped({state_of(1, 10).values}, {}, stop.get_token()));
 }
 
 }  // namespace

@@ -6,10 +6,14 @@
 #include <string_view>
 #include <utility>
 
+#include "base/fragments.hpp"
 #include "wire/train_messages.hpp"
 
 namespace moshpit {
 namespace {
+
+// Of the vector of one averaging step: 34 GB. A take-over sends a bit for each chunk and member.
+constexpr std::uint64_t step_elements_limit = std::uint64_t{1} << 33;
 
 bool printable(char c) { return c >= ' ' && c <= '~'; }
 
@@ -72,6 +76,30 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
   return std::nullopt;
 }
 
+std::optional<Error> problem_with_fragments(const RunPlan& plan) {
+  if (plan.fragments == 1) return std::nullopt;
+  if (plan.mode == TrainingMode::collective) {
+    return impossible(
+        "Collective mode averages whole gradients and has no fragments: use outer or moshpit-sgd "
+        "mode, or leave fragments at 1.");
+  }
+  const bool is_outer = plan.mode == TrainingMode::outer;
+  std::uint64_t most =
+      std::min<std::uint64_t>(fragments_limit, is_outer ? plan.changes : plan.elements);
+  if (plan.period_time == Duration{0}) most = std::min<std::uint64_t>(most, plan.period);
+  if (plan.fragments == 0 || plan.fragments > most) {
+    return impossible("This run can have 1 to " + std::to_string(most) + " fragments, not " +
+                      std::to_string(plan.fragments) +
+                      ": each one needs a local step of the period and a value of the model, and "
+                      "there are at most " +
+                      std::to_string(fragments_limit) + ".");
+  }
+  if (!is_outer || plan.elements >= 2 * plan.changes) return std::nullopt;
+  return impossible(
+      "The state of an outer run holds the parameters and their momentum: create the plan with "
+      "plan_for().");
+}
+
 }  // namespace
 
 std::optional<Error> problem_with(const RunPlan& plan) {
@@ -88,6 +116,13 @@ std::optional<Error> problem_with(const RunPlan& plan) {
   }
   if (auto problem = problem_with_words(plan)) return problem;
   if (auto problem = problem_with_training(plan)) return problem;
+  if (auto problem = problem_with_fragments(plan)) return problem;
+  if (const auto length = length_of(plan, Averaged::state, 0); length > step_elements_limit) {
+    return impossible("One averaging step can send at most " + std::to_string(step_elements_limit) +
+                      " values, but this plan needs " + std::to_string(length) +
+                      ": use outer or moshpit-sgd mode with at least " +
+                      std::to_string(plan.elements / step_elements_limit + 1) + " fragments.");
+  }
   if (!(plan.weight_limit >= 1 && plan.weight_limit <= largest_weight_limit)) {
     return impossible("The run's weight_limit must be between 1 and 1e300.");
   }

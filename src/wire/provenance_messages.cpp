@@ -45,6 +45,7 @@ Bytes encode(const Provenance& provenance) {
   message.set_is_mean(provenance.is_mean);
   message.set_brings_state(provenance.brings_state);
   message.set_saw_apart(provenance.saw_apart);
+  message.set_is_check(provenance.is_check);
   return serialise(message);
 }
 
@@ -73,6 +74,7 @@ std::optional<Provenance> decode_provenance(ByteView bytes) {
   provenance.is_mean = message.is_mean();
   provenance.brings_state = message.brings_state();
   provenance.saw_apart = message.saw_apart();
+  provenance.is_check = message.is_check();
   return provenance;
 }
 

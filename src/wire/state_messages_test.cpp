@@ -14,9 +14,11 @@ TEST(StateMessages, QuestionsComeBackAsTheyWere) {
   ASSERT_TRUE(piece && std::holds_alternative<PieceQuestion>(*piece));
   EXPECT_EQ(std::get<PieceQuestion>(*piece).state, digest(1));
   EXPECT_EQ(std::get<PieceQuestion>(*piece).piece, 7u);
-  const auto manifest = decode_train_question(encode(TrainQuestion(ManifestQuestion{digest(2)})));
+  const auto manifest =
+      decode_train_question(encode(TrainQuestion(ManifestQuestion{digest(2), 9})));
   ASSERT_TRUE(manifest && std::holds_alternative<ManifestQuestion>(*manifest));
   EXPECT_EQ(std::get<ManifestQuestion>(*manifest).state, digest(2));
+  EXPECT_EQ(std::get<ManifestQuestion>(*manifest).first, 9u);
   const auto offers = decode_train_question(encode(TrainQuestion(OffersQuestion())));
   ASSERT_TRUE(offers && std::holds_alternative<OffersQuestion>(*offers));
   EXPECT_FALSE(std::get<OffersQuestion>(*offers).taken);
@@ -59,6 +61,10 @@ TEST(StateMessages, APlanComesBackWhole) {
   ASSERT_TRUE(answer);
   EXPECT_EQ(answer->plan, plan);
   EXPECT_EQ(answer->clock, 11u);
+  plan.mode = TrainingMode::outer;
+  plan.fragments = 5;
+  plan.merge = MergeRule::add;
+  EXPECT_EQ(decode_plan_answer(encode(PlanAnswer{plan, 11, {}})).value().plan, plan);
   plan.rounds = rounds_limit + 1;
   EXPECT_FALSE(decode_plan_answer(encode(PlanAnswer{plan, 11, {}})));
 }
@@ -109,8 +115,7 @@ TEST(StateMessages, ThePiecesOfAStateCoverItAndAreShortIfItIsSmall) {
   EXPECT_EQ(StatePieces(1).bytes(), smallest_state_piece);
   EXPECT_EQ(StatePieces(100'000).count(), 13u);
   EXPECT_EQ(StatePieces(100'000'000).bytes(), largest_state_piece);
-  // The manifest of the largest state is a message.
-  EXPECT_LE(StatePieces(state_elements_limit).count() * sizeof(Digest) + 8, message_limit);
+  EXPECT_LE(manifest_page * sizeof(Digest) + 8, message_limit);
 }
 
 TEST(StateMessages, AManifestIsNoPieceAndNothingElseIsEither) {

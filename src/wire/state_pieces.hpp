@@ -16,9 +16,12 @@ namespace moshpit {
 inline constexpr std::size_t largest_state_piece = 256 * 1024;  // bytes
 inline constexpr std::size_t smallest_state_piece = 16 * 1024;
 
-// The manifest of a longer one would not go into one message: 34 GB.
-inline constexpr std::uint64_t state_elements_limit =
-    (message_limit / sizeof(Digest) - 1) * (largest_state_piece / sizeof(float));
+// 1.1 TB, which holds 90 billion parameters with Adam's moments. The digests of its pieces take
+// 134 MB.
+inline constexpr std::uint64_t state_elements_limit = std::uint64_t{1} << 38;
+
+// The digests in one message. They describe 17 GB.
+inline constexpr std::size_t manifest_page = message_limit / sizeof(Digest) / 2;
 
 // All pieces are equally long, a power of two, but for the last one. A small state has short ones,
 // so that several donors share it too, and a slow line brings the first one soon.

@@ -87,6 +87,7 @@ Bytes encode(const TrainQuestion& question) {
   wire::TrainQuestion message;
   if (const auto* manifest = std::get_if<ManifestQuestion>(&question)) {
     message.mutable_manifest()->set_state(to_wire(manifest->state));
+    message.mutable_manifest()->set_first(manifest->first);
   } else if (const auto* piece = std::get_if<PieceQuestion>(&question)) {
     message.mutable_piece()->set_state(to_wire(piece->state));
     message.mutable_piece()->set_piece(piece->piece);
@@ -108,7 +109,7 @@ std::optional<TrainQuestion> decode_train_question(ByteView bytes) {
   if (!whole && !message.has_piece()) return std::nullopt;
   const auto state = digest_from_wire(whole ? message.manifest().state() : message.piece().state());
   if (!state) return std::nullopt;
-  if (whole) return TrainQuestion(ManifestQuestion{*state});
+  if (whole) return TrainQuestion(ManifestQuestion{*state, message.manifest().first()});
   return TrainQuestion(PieceQuestion{*state, message.piece().piece()});
 }
 
@@ -141,6 +142,8 @@ Bytes encode(const PlanAnswer& answer) {
   message.set_layout(answer.plan.layout);
   message.set_attachments(answer.plan.attachments);
   message.set_outlier_factor(answer.plan.outlier_factor);
+  message.set_more_fragments(answer.plan.fragments - 1);
+  message.set_merge(static_cast<std::uint32_t>(answer.plan.merge));
   message.set_clock(answer.clock);
   for (const Shape& shape : answer.shapes) to_wire(shape, *message.add_shapes());
   return serialise(message);
@@ -155,6 +158,7 @@ std::optional<PlanAnswer> decode_plan_answer(ByteView bytes) {
   const auto mode = mode_numbered(message.mode());
   const bool in_bounds =
       message.clock() <= step_limit &&
+      message.merge() <= static_cast<std::uint32_t>(MergeRule::replace) &&
       message.period_nanoseconds() <= static_cast<std::uint64_t>(Duration::max().count());
   if (!grid || !codec || !state_codec || !mode || !in_bounds) return std::nullopt;
   PlanAnswer answer;
@@ -185,6 +189,8 @@ std::optional<PlanAnswer> decode_plan_answer(ByteView bytes) {
   answer.plan.layout = message.layout();
   answer.plan.attachments = message.attachments();
   if (message.has_outlier_factor()) answer.plan.outlier_factor = message.outlier_factor();
+  answer.plan.fragments = message.more_fragments() + 1;
+  answer.plan.merge = static_cast<MergeRule>(message.merge());
   if (problem_with(answer.plan)) return std::nullopt;
   for (const wire::Shape& field : message.shapes()) {
     auto shape = shape_from_wire(field);

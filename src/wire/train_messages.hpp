@@ -33,6 +33,7 @@ struct OffersQuestion {
 };
 struct ManifestQuestion {
   Digest state{};
+  std::uint32_t first = 0;  // the answer has the digests of manifest_page pieces from this one on
 };
 struct PieceQuestion {
   Digest state{};

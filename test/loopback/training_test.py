@@ -84,6 +84,10 @@ class Modes(ProgramTest):
     def test_outer_in_four_bits(self):
         self.train("outer", "--period", "8", "--codec", "int4")
 
+    def test_outer_with_fragments(self):
+        self.train("outer", "--period", "9", "--fragments", "3", "--state-every", "5", "--codec",
+                   "int8")
+
 
 class Neighbours(ProgramTest):
     def test_a_peer_that_stands_still_is_given_up(self):

@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""Runs with fragments, from PyTorch.
+
+  PYTHONPATH=build/release/python build/pytorch/bin/python3 python/test/streaming_test.py
+"""
+
+import threading
+import unittest
+
+import moshpit
+import torch
+from averaging_test import pair, together
+from optimizer_runs import BATCH, TIMEOUT, batch_of, loss_of, small_model, step, weights, wrap
+from torch.nn.utils import vector_to_parameters
+from torch_runs import Runs
+
+PERIOD, FRAGMENTS, STEPS = 6, 3, 16
+
+
+def with_adam():
+    model = small_model()
+    return model, torch.optim.AdamW(model.parameters(), lr=0.01)
+
+
+def backward(model, *key):
+    model.zero_grad()
+    loss_of(model, batch_of(*key)).backward()
+
+
+def plain_streaming(outer_lr, momentum):
+    """Blocking Streaming DiLoCo with two replicas. Returns their parameters."""
+    replicas = [with_adam(), with_adam()]
+    anchor = weights(replicas[0][0])
+    velocity = torch.zeros_like(anchor)
+    for done in range(1, STEPS + 1):
+        for index, (model, optimizer) in enumerate(replicas):
+            backward(model, index, done)
+            optimizer.step()
+        if done % (PERIOD // FRAGMENTS) != 0:
+            continue
+        turn = (done // (PERIOD // FRAGMENTS) - 1) % FRAGMENTS
+        part = slice(len(anchor) * turn // FRAGMENTS, len(anchor) * (turn + 1) // FRAGMENTS)
+        flats = [weights(model) for model, _ in replicas]
+        change = (anchor - torch.stack(flats).mean(0))[part]
+        velocity[part] = momentum * velocity[part] + change
+        anchor[part] -= outer_lr * (change + momentum * velocity[part])
+        for flat, (model, _) in zip(flats, replicas):
+            flat[part] = anchor[part]
+            vector_to_parameters(flat, model.parameters())
+    return [weights(model) for model, _ in replicas]
+
+
+class Streaming(Runs):
+    def test_blocking_fragments_follow_plain_pytorch(self):
+        def work(index):
+            trainer = moshpit.Trainer(peers[index], both[index])
+            for done in range(1, STEPS + 1):
+                backward(both[index].module, index, done)
+                in_step.wait(TIMEOUT)
+                trainer.after_batch(BATCH)
+
+        both = [moshpit.TorchModel(*with_adam()) for _ in range(2)]
+        plan = moshpit.plan_for(both[0], "outer", grid="2", period=PERIOD, fragments=FRAGMENTS,
+                                overlap=0)
+        peers, in_step = pair(plan), threading.Barrier(2)
+        together(lambda: work(0), lambda: work(1))
+        for peer in peers:
+            peer.leave()
+        for trained, plain in zip(both, plain_streaming(plan.outer_lr, plan.outer_momentum)):
+            self.assertLess((weights(trained.module) - plain).abs().max().item(), 1e-6)
+
+    def test_a_step_copies_only_the_tensors_of_its_fragment(self):
+        class Counting(moshpit.TorchModel):
+            def _fetch_tensor(self, part, tensor, view):
+                fetched.add((part, tensor.data_ptr()))
+                super()._fetch_tensor(part, tensor, view)
+
+        fetched = set()
+        model = torch.nn.Sequential(*(torch.nn.Linear(4, 4, bias=False) for _ in range(4)))
+        trained = Counting(model, torch.optim.SGD(model.parameters(), lr=0.1))
+        _, trainer = self.start(trained, "outer", period=4, fragments=4)
+        for layer in model:
+            fetched.clear()
+            self.advance(trainer, trained)
+            self.assertEqual(fetched, {("parameters", layer.weight.data_ptr())})
+
+    def test_peers_with_buffers_end_alike_in_both_modes(self):
+        def make():
+            model = torch.nn.Sequential(torch.nn.Linear(4, 5), torch.nn.BatchNorm1d(5))
+            return moshpit.TorchModel(model, torch.optim.SGD(model.parameters(), lr=0.1))
+
+        for mode in ("outer", "moshpit-sgd"):
+            both = [make(), make()]
+            self.train_pair(both, mode, period=3, fragments=3, state_every=2, steps=10)
+            self.assertEqual(*(one.module[1].running_var.tolist() for one in both))
+
+    def test_an_optimizer_makes_its_steps_and_counts_each(self):
+        model = small_model()
+        with wrap(model, mode="outer", steps=17, period=7, fragments=3) as optimizer:
+            counted = []
+            for i in optimizer.batches(range(1000)):
+                step(model, optimizer, batch_of(i))
+                counted.append(optimizer.steps_done)
+        self.assertEqual(counted, list(range(1, 18)))
+
+    def test_the_default_overlap_follows_the_period_and_the_fragments(self):
+        trained = moshpit.TorchModel(*with_adam())
+        self.assertEqual(moshpit.plan_for(trained, period=30).overlap, 8)
+        self.assertEqual(moshpit.plan_for(trained, "outer", period=30).overlap, 0)
+        plan = moshpit.plan_for(trained, "outer", period=30, fragments=6, merge="add")
+        self.assertEqual((plan.overlap, plan.merge), (5, "add"))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,68 @@
+// How a run's vectors are cut into fragments, and when each one is averaged. Pure.
+//
+// A fragment has a range of the parameters, of the buffers and of the optimizer state. A plan
+// without fragments has one, which is everything.
+#pragma once
+
+#include <cstdint>
+
+#include "moshpit/run_plan.hpp"
+
+namespace moshpit {
+
+struct Range {
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+
+  std::uint64_t size() const { return end - begin; }
+};
+
+// One of plan.fragments nearly equal ranges of so many values.
+inline Range share_of(const RunPlan& plan, std::uint64_t length, std::uint64_t fragment) {
+  return {length * fragment / plan.fragments, length * (fragment + 1) / plan.fragments};
+}
+
+// Of the vector that a step averages. In an outer run the first fragment has all buffers.
+inline std::uint64_t length_of(const RunPlan& plan, Averaged what, std::uint32_t fragment) {
+  const std::uint64_t parameters = share_of(plan, plan.changes, fragment).size();
+  if (what == Averaged::change) return parameters;
+  if (plan.mode != TrainingMode::outer) return share_of(plan, plan.elements, fragment).size();
+  return fragment > 0 ? 2 * parameters : plan.elements - 2 * (plan.changes - parameters);
+}
+
+// How many of the steps from 1 to `step` average this fragment.
+inline std::uint64_t turns_of(const RunPlan& plan, std::uint32_t fragment, std::uint64_t step) {
+  return (step + plan.fragments - 1 - fragment) / plan.fragments;
+}
+
+// The local steps of a peer that misses nothing, until so many averaging steps have taken in work.
+inline std::uint64_t local_steps_until(const RunPlan& plan, std::uint64_t steps) {
+  return steps / plan.fragments * plan.period +
+         share_of(plan, plan.period, steps % plan.fragments).begin;
+}
+
+// How many of the steps from 1 to `step` take in work. The others compare replicas.
+inline std::uint64_t steps_of_work(const RunPlan& plan, std::uint64_t step) {
+  const bool has_checks = plan.mode != TrainingMode::moshpit_sgd && plan.fragments == 1;
+  return has_checks && plan.state_every > 1 ? step - step / plan.state_every : step;
+}
+
+// Whether replicas are compared exactly in this step. Each fragment has its own period for that.
+inline bool is_check(const RunPlan& plan, std::uint64_t step) {
+  if (plan.mode == TrainingMode::moshpit_sgd || (plan.steps > 0 && step >= plan.steps))
+    return false;
+  const std::uint32_t fragment = fragment_at(plan, step);
+  return (turns_of(plan, fragment, step) + fragment) % plan.state_every == 0;
+}
+
+// From step plan.steps on, each fragment has one more step for the work that is left. The closing
+// steps follow, in which the peers come to agree.
+inline bool is_closing(const RunPlan& plan, std::uint64_t step) {
+  return plan.steps > 0 && step >= plan.steps + plan.fragments;
+}
+
+inline bool replaces_local_values(const RunPlan& plan) {
+  return plan.merge == MergeRule::automatic ? plan.fragments > 1 : plan.merge == MergeRule::replace;
+}
+
+}  // namespace moshpit

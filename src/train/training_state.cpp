@@ -1,0 +1,159 @@
+// Training: the run's state as late peers and checkpoints get it, and as it is loaded.
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.hpp"
+#include "train/model_memory.hpp"
+#include "train/training.hpp"
+
+namespace moshpit {
+
+Training::Standing Training::standing() const {
+  Standing worst = Standing::level;
+  for (const Fragment& fragment : fragments_) worst = std::min(worst, fragment.lineage.standing());
+  return worst;
+}
+
+// A peer that loads the state takes this for each fragment, and so never claims too much.
+double Training::work() const {
+  double least = fragments_.front().lineage.work();
+  for (const Fragment& fragment : fragments_) least = std::min(least, fragment.lineage.work());
+  return least;
+}
+
+bool Training::has_final_state() const {
+  return std::ranges::all_of(fragments_, &Fragment::has_final_state);
+}
+
+LocalWork Training::work_in_no_average(const Fragment& fragment) const {
+  LocalWork work = fragment.waiting;
+  if (under_way_ && fragment_at(plan_, under_way_->number) == fragment.index) {
+    work += under_way_->work;
+  }
+  return work;
+}
+
+// No group has judged the latest local work yet. It is in the buffers, and in Moshpit SGD in all of
+// the state. An empty part stands for zeros. Requires: the fragment is fetched.
+StateParts<std::span<const float>> Training::sound_state_of(Fragment& fragment) {
+  if (!fragment.model.statistics.empty()) repair_buffers();
+  const auto state = state_of(fragment);
+  const bool is_broken =
+      makes_local_steps() &&
+      (fragment.lineage.is_far_out(update_of(fragment, work_in_no_average(fragment)),
+                                   plan_.outlier_factor) ||
+       !all_finite(state[2]));
+  if (!is_broken) return state;
+  const Range range = fragment.ranges[1];
+  const auto buffers = buffers_.remembered().subspan(range.begin - parameters(), range.size());
+  const auto* const local = std::get_if<MoshpitSgd>(&fragment.mode);
+  if (local == nullptr) return {state[0], buffers, state[2]};
+  return {local->latest_mean(), buffers, {}};
+}
+
+std::vector<float> Training::state(std::span<const float> followed_by) {
+  fetch_state(model_);
+  std::vector<float> state(plan_.elements + followed_by.size());
+  for (Fragment& fragment : fragments_) {
+    const auto parts = sound_state_of(fragment);
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      std::ranges::copy(parts.at(i), std::span(state).subspan(fragment.ranges.at(i).begin).begin());
+    }
+  }
+  std::ranges::copy(followed_by, std::span(state).subspan(plan_.elements).begin());
+  return state;
+}
+
+// Copies the parts that no step has settled.
+void Training::fill_offer(Fragment& fragment) {
+  const auto is_known = [&](std::size_t part) {
+    const bool is_shared = part == 0 || (part == 2 && has_replicas());
+    return is_shared || fragment.offered.at(part).size() == fragment.ranges.at(part).size();
+  };
+  if (is_known(1) && is_known(2)) return;
+  fetch_state(fragment.model);
+  const auto parts = sound_state_of(fragment);
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    if (is_known(i)) continue;
+    std::vector<float> copy(fragment.ranges.at(i).size());
+    std::ranges::copy(parts.at(i), copy.begin());
+    fragment.offered.at(i) = std::move(copy);
+  }
+}
+
+std::vector<Values> Training::state_to_offer() {
+  if (fragments_.size() == 1) return {Values(state())};
+  std::vector<Values> parts(StateParts<Values>().size() * fragments_.size());
+  for (Fragment& fragment : fragments_) {
+    fill_offer(fragment);
+    StateParts<Values> own = fragment.offered;
+    if (const auto* const outer = std::get_if<OuterSteps>(&fragment.mode)) {
+      own = {outer->outer().anchor(), own[1], outer->outer().velocity()};
+    } else {
+      own[0] = std::get<MoshpitSgd>(fragment.mode).latest_mean();
+    }
+    for (std::size_t i = 0; i < own.size(); ++i) {
+      parts[i * fragments_.size() + fragment.index] = std::move(own.at(i));
+    }
+  }
+  return parts;
+}
+
+// A period whose averaging step is under way is complete, and is averaged again after a resume.
+PartialPeriod Training::partial_period() {
+  if (!makes_local_steps()) return {};
+  PartialPeriod period;
+  period.steps = under_way_ && under_way_->takes_work ? plan_.period : steps_since_;
+  if (!has_replicas()) return period;
+  model_.fetch(model_.parameters);
+  for (Fragment& fragment : fragments_) {
+    const LocalWork work = work_in_no_average(fragment);
+    if (fragment.lineage.is_far_out(update_of(fragment, work), plan_.outlier_factor)) return {};
+    period.samples = std::max(period.samples, work.samples);
+  }
+  if (period.samples == 0) return {};
+  period.parameters.assign(model_.parameters.begin(), model_.parameters.end());
+  return period;
+}
+
+void Training::continue_period(const PartialPeriod& period) {
+  steps_since_ = period.steps;
+  if (period.parameters.size() != model_.parameters.size()) return;
+  std::ranges::copy(period.parameters, model_.parameters.begin());
+  model_.store(model_.parameters);
+  // A fragment has up to a whole period of work, however recent the last step was.
+  const std::uint64_t batches = fragments_.size() > 1 ? plan_.period : period.steps;
+  for (Fragment& fragment : fragments_) fragment.waiting = {period.samples, batches};
+}
+
+void Training::take_up(const RunState& downloaded) {
+  load_state(std::span(downloaded.values).first(plan_.elements), downloaded.step, Standing::level,
+             downloaded.work);
+}
+
+void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing,
+                          double work) {
+  MOSHPIT_ASSERT(!under_way_ && state.size() == plan_.elements);
+  fetch_state(model_);
+  steps_begun_ = std::max(steps_begun_, step);
+  for (Fragment& fragment : fragments_) {
+    const auto parts = state_to_change(fragment);
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      const Range range = fragment.ranges.at(i);
+      std::ranges::copy(state.subspan(range.begin, range.size()), parts.at(i).begin());
+    }
+    std::visit([&](auto& mode) { mode.restart(step); }, fragment.mode);
+    fragment.lineage.restart(standing, work);
+    if (has_replicas()) fragment.lineage.note_replica(parts[0]);
+    fragment.offered = {};
+    fragment.mean = {};
+    fragment.all_agreed = false;
+    fragment.has_final_state = is_final_step(step) && standing != Standing::newcomer;
+    fragment.steps_lacking =
+        turns_of(plan_, fragment.index, steps_begun_) - turns_of(plan_, fragment.index, step);
+  }
+  store_state(model_);
+  buffers_.note();
+}
+
+}  // namespace moshpit
