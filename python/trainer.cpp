@@ -367,7 +367,7 @@ waits for stragglers to finish their batch, and at most until the deadlines of i
       .def("wait_for_step", working(&Trainer::wait_for_step),
            "Waits for the averaging step in progress, if there is one, and applies it.")
       .def("end_period", working(&Trainer::end_period),
-           "Averages now instead of at the end of the period, and waits for the result.")
+           "Makes the next averaging step now, and waits for its result.")
       .def("finished", reading(&Trainer::finished),
            "Returns whether to end the training loop: only finish() remains, or the peer has left.")
       .def("finish", working(&Trainer::finish),

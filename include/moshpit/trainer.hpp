@@ -97,7 +97,7 @@ class Trainer {
   // Blocks until the averaging step in progress has ended, if there is one, and applies it.
   std::optional<StepReport> wait_for_step();
 
-  // Averages now instead of at the end of the period, unless finished(), and waits for the result.
+  // Makes the next averaging step now, unless finished(), and waits for its result.
   // With this a run can end after a number of local steps that is no multiple of the period.
   std::vector<StepReport> end_period();
 

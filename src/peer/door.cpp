@@ -121,8 +121,10 @@ Peer::Door::~Door() {
 }
 
 // None is passed over: peers that settled the same steps are to be donors of the same states.
+// Only fragments come so often that training would wait for the hash of the one before.
 void Peer::Door::offer(RunState state, Offering offering) {
   const std::lock_guard turn(offering_);
+  if (is_hashing_ && offering == Offering::soon && plan_.fragments > 1) return;
   if (hashing_.joinable()) hashing_.join();
   const bool apart = offering == Offering::soon && plan_.elements >= worth_a_thread;
   if (apart && hash_apart(state)) return;
@@ -131,11 +133,14 @@ void Peer::Door::offer(RunState state, Offering offering) {
 
 // False if the system has no thread left.
 bool Peer::Door::hash_apart(const RunState& state) try {
+  is_hashing_ = true;
   hashing_ = std::jthread([this, state = state](const std::stop_token& stop) mutable {
     hash_and_offer(std::move(state), stop);
+    is_hashing_ = false;
   });
   return true;
 } catch (const std::system_error&) {
+  is_hashing_ = false;
   return false;
 }
 

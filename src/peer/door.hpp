@@ -136,6 +136,7 @@ class Peer::Door {
   std::optional<TaskGroup> tasks_;
   std::thread thread_;
   std::mutex offering_;
+  std::atomic<bool> is_hashing_ = false;
   std::optional<HashedState> offered_;  // the latest, for its digests; of whichever thread hashes
   std::jthread hashing_;                // ends while the loop's thread still answers it
 };

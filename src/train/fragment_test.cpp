@@ -193,6 +193,20 @@ TEST(Fragments, ACheckpointRightAfterAStepKeepsTheWorkInTheOtherFragments) {
   EXPECT_EQ(resumed.model.parameters(), pair[0].model.parameters());
 }
 
+TEST(Fragments, AStateIsAsOldAsItsStalestFragment) {
+  StreamingPair pair(streaming_plan(TrainingMode::moshpit_sgd));
+  const auto average_at = [&](std::uint64_t step) {
+    const auto outcomes =
+        average({pair[0].training.begin(run_at(step)), pair[1].training.begin(run_at(step))});
+    pair[0].training.settle(outcomes[0]);
+    pair[1].training.settle(outcomes[1]);
+    return pair[0].training.step_of_state();
+  };
+  EXPECT_LE(average_at(31), 1U);
+  EXPECT_LE(average_at(32), 2U);
+  EXPECT_EQ(average_at(33), 33U);
+}
+
 TEST(Fragments, ACheckSendsAStateOnlyIfItDiffers) {
   RunPlan plan = streaming_plan(TrainingMode::outer);
   plan.state_every = 4;

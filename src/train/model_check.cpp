@@ -65,6 +65,13 @@ std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model)
                  "The optimizer's second moments (as in Adam) underflow to zero in " +
                      std::string(name_of(codec)) + ": start the run with the codec fp32 or bf16.");
   }
+  // A weight would get the mean of its first moment while its second one is still its own.
+  if (model.divides_by_state && travels && plan.fragments > 1) {
+    return Error(ErrorCode::incompatible,
+                 "Fragments would average the optimizer's two moments (as in Adam) at different "
+                 "times: use outer mode, or keep the optimizer state local (in Python: "
+                 "average_moments=False).");
+  }
   if (plan.mode == TrainingMode::collective && !model.own_memory.empty()) {
     return Error(ErrorCode::incompatible,
                  "In collective mode all peers make the same optimizer step, so the optimizer "

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <string>
+#include <vector>
 
 #include "test/support/training_test_model.hpp"
 
@@ -17,6 +18,19 @@ TEST(ModelCheck, AnotherLayoutIsRefusedWithItsFirstDifference) {
   trained.layout = "a [2]\nc [3]";
   const std::string message = fit_to_plan(plan, trained).error().message();
   EXPECT_TRUE(message.starts_with("This model has 'c [3]' where the run's has 'b [3]'")) << message;
+}
+
+TEST(ModelCheck, FragmentsDoNotSplitMomentsThatAreAveraged) {
+  TestModel model;
+  TrainedModel trained = model.trained();
+  std::vector<float> moments(2 * TestModel::size);
+  trained.optimizer_state = moments;
+  trained.divides_by_state = true;
+  for (const TrainingMode mode : {TrainingMode::moshpit_sgd, TrainingMode::outer}) {
+    RunPlan plan = plan_for(trained, mode);
+    plan.fragments = 2;
+    EXPECT_EQ(fit_to_plan(plan, trained).ok(), mode == TrainingMode::outer);
+  }
 }
 
 TEST(ModelCheck, AModelThatIsRearrangedKeepsTheCallersOptimizerStep) {

@@ -194,7 +194,8 @@ Checkpoint Trainer::Work::checkpoint() {
   checkpoint.plan = peer_.plan();
   checkpoint.run = peer_.run();
   const std::uint64_t last = peer_.plan().steps;
-  checkpoint.step = last > 0 ? std::min(training_.steps_begun(), last) : training_.steps_begun();
+  checkpoint.step =
+      last > 0 ? std::min(training_.step_of_state(), last) : training_.step_of_state();
   checkpoint.local_steps = training_.local_steps();
   checkpoint.notes.emplace_back(work_note, fmt::format("{}", training_.work()));
   checkpoint.notes.emplace_back(parameters_note, std::to_string(training_.parameters()));
@@ -305,7 +306,7 @@ Result<StepReport> Trainer::Work::settle() {
 // What a step of the state settled is held by several donors, byte for byte. Between two of them a
 // newcomer is better off with what one peer has now, if it is level: whoever begins from old
 // parameters has the wrong gradients. So is it where there is only one. Fragments are offered
-// after each step, which costs no copy and lets go of their previous values.
+// after each step, which lets go of their previous values.
 void Trainer::Work::offer_settled(const StepReport& report) {
   auto settled = training_.take_settled();
   const bool due = peer_.plan().fragments > 1 || RealLoop::now() >= offer_again_;
@@ -313,6 +314,7 @@ void Trainer::Work::offer_settled(const StepReport& report) {
   if (is_behind_) return;
   if (training_.is_final({report.step, {}}) && !training_.has_final_state()) return;
   if (!settled && training_.standing() != Training::Standing::level) return;
+  if (training_.step_of_state() < training_.steps_begun()) return;
   const Time began = RealLoop::now();
   offer_own(training_.steps_begun(),
             settled ? std::vector{*std::move(settled)} : training_.state_to_offer());

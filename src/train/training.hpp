@@ -96,7 +96,10 @@ class Training {
   std::size_t parameters() const { return model_.parameters.size(); }
   Range parameters_in(std::uint32_t fragment) const { return fragments_[fragment].ranges[0]; }
   Standing standing() const;  // the worst of any fragment
-  double work() const;        // the samples that are behind every fragment of the state
+  // The step that the whole state has reached: less than steps_begun() while a fragment lacks
+  // averages that the others made without this peer.
+  std::uint64_t step_of_state() const;
+  double work() const;  // the samples that are behind every fragment of the state
   std::uint64_t steps_begun() const { return steps_begun_; }
   std::uint64_t local_steps() const { return local_steps_; }  // batches
   // How many of them were in what the latest averaging step was given.

@@ -21,6 +21,13 @@ double Training::work() const {
   return least;
 }
 
+// Without fragments, the step that this peer has just made replaced all of its state.
+std::uint64_t Training::step_of_state() const {
+  if (fragments_.size() == 1 || has_final_state()) return steps_begun_;
+  const auto stalest = std::ranges::max_element(fragments_, {}, &Fragment::steps_lacking);
+  return steps_begun_ - std::min(steps_begun_, stalest->steps_lacking * fragments_.size());
+}
+
 bool Training::has_final_state() const {
   return std::ranges::all_of(fragments_, &Fragment::has_final_state);
 }
