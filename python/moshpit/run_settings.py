@@ -32,8 +32,6 @@ class RunSettings:
     def new_plan(self, model: Any) -> RunPlan:
         fields = dict(self._fields)
         plan = plan_for(model, fields.pop("mode", "moshpit-sgd"), **fields)
-        if "overlap" not in fields:  # or a period would grow while its average is late
-            plan.overlap = min(plan.overlap, plan.period)
         plan.steps = steps_for(plan, self.steps)
         return plan
 

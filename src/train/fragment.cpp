@@ -63,7 +63,7 @@ TrainedModel view_of(const RunPlan& plan, const TrainedModel& model, std::uint32
           .fetch = widened(model.fetch, model),
           .store = widened(model.store, model),
           .gradients_are_finite = model.gradients_are_finite};
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): std::function frees its callable
 
 decltype(Fragment::mode) mode_of(const RunPlan& plan, const TrainedModel& model,
                                  std::uint64_t step) {
