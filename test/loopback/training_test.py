@@ -395,6 +395,7 @@ class Checkpoints(ProgramTest):
                 told.append(json.loads(first.lines.get(timeout=PATIENCE)))
             first.process.wait(PATIENCE)
             told += events(run("run", "--resume", folder, "--json").stdout)
+            told += events(run("export", folder, f"{folder}/model.safetensors", "--json").stdout)
         documented = documented_events()
         self.assertEqual({event["event"] for event in told} - {"warning"},
                          set(documented) - {"unreachable", "left_out", "comeback", "warning"})
