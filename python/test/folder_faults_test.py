@@ -338,7 +338,7 @@ class Folders(FolderTest):
             with mock.patch.object(shared_folder._Search, "_try_to_join", return_value=None):
                 self.machine(QUICK)
         for event in ("Started a new run", "Joined the run", "Saved the checkpoint",
-                      "Waiting at most 1 s", "step-00000000000000000000.checkpoint, at global"):
+                      "Waiting at most 1 s", "Resumed the run from"):
             self.assertIn(event, str(log.output))
         self.assertNotIn("moshpit1:", str(log.output))
 
