@@ -25,6 +25,10 @@ Bytes take_stripe(FrameQueue& queue, std::size_t size) {
   return stripe;
 }
 
+void StripeMerger::remove_connection(const FrameReader& reader) {
+  connections_.remove_if([&](const Connection& one) { return &one.reader == &reader; });
+}
+
 bool StripeMerger::merge(FrameReader& stream, std::size_t enough) {
   while (!broken_ && stream.unread() < enough) {
     const auto next = std::ranges::find_if(

@@ -8,7 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 
 #include "base/bytes.hpp"
 #include "net/frames.hpp"
@@ -24,8 +24,9 @@ Bytes take_stripe(FrameQueue& queue, std::size_t size);
 // Puts the stripes of all connections back in order.
 class StripeMerger {
  public:
-  // Where the bytes of one more connection go. The reader lives as long as the merger.
+  // Where the bytes of one more connection go. The reader lives until it is removed.
   FrameReader& add_connection() { return connections_.emplace_back().reader; }
+  void remove_connection(const FrameReader& reader);
 
   // Feeds `stream` the stripes that continue it, until it holds `enough` unread bytes. False, from
   // then on, if a stripe is malformed or lies in the past.
@@ -42,7 +43,7 @@ class StripeMerger {
 
   bool continues(Connection& connection, std::uint64_t position);
 
-  std::deque<Connection> connections_;
+  std::list<Connection> connections_;
   bool broken_ = false;
 };
 

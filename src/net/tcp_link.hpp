@@ -66,7 +66,7 @@ class TcpLink final : public Link {
  private:
   struct Parallel {
     Parallel(Loop& loop, TlsStream connected, FrameReader& into)
-        : stream(std::move(connected)), reader(into), greeted(loop), room(loop) {}
+        : stream(std::move(connected)), reader(into), greeted(loop), room(loop), writer(loop) {}
 
     TlsStream stream;
     FrameReader& reader;
@@ -75,6 +75,7 @@ class TcpLink final : public Link {
     Event room;     // little enough waits to be merged
     std::size_t stripe_size = 0;
     bool has_ended = false;
+    TaskGroup writer;
   };
 
   // How much plaintext may wait for a receiver before reading pauses: what a few reads bring.
@@ -106,6 +107,7 @@ class TcpLink final : public Link {
   Task<> dial_parallel();
   Task<> read_stripes(Parallel& from);
   bool take_in_stripes(Parallel& from);
+  void remove_connection(Parallel& refused);
   void merge_stripes();
   Task<> write_stripes(Parallel& to);
   Time turn_for_stripe(Parallel& to);

@@ -69,7 +69,7 @@ void TcpLink::add_connection(TlsStream stream) {
   Parallel& added = parallel_.emplace_back(loop_, std::move(stream), merger_.add_connection());
   bandwidth_.up.add(added.stream.descriptor());
   loops_.spawn(read_stripes(added));
-  loops_.spawn(write_stripes(added));
+  added.writer.spawn(write_stripes(added));
 }
 
 Task<> TcpLink::read_stripes(Parallel& from) {
@@ -80,7 +80,19 @@ Task<> TcpLink::read_stripes(Parallel& from) {
   }
   from.has_ended = true;
   // The other side may refuse a connection. Only one that it has greeted can have carried data.
-  if (from.greeted.is_set() || mute_) connection_ended();
+  if (from.greeted.is_set() || mute_) {
+    connection_ended();
+  } else {
+    remove_connection(from);
+  }
+}
+
+void TcpLink::remove_connection(Parallel& refused) {
+  const FrameReader& reader = refused.reader;
+  bandwidth_.up.remove(refused.stream.descriptor());
+  --bandwidth_.parallel_connections;
+  parallel_.remove_if([&](const Parallel& one) { return &one == &refused; });
+  merger_.remove_connection(reader);
 }
 
 // False once the connection has ended.

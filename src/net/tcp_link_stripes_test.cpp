@@ -1,4 +1,5 @@
 // Links over parallel connections. Loopback loses nothing, so the tests ask for them.
+#include <filesystem>
 #include <gtest/gtest.h>
 #include <memory>
 #include <vector>
@@ -116,16 +117,20 @@ TEST_P(StripedLink, TheReceiverMayGoInTheMiddleOfATransfer) {
 }
 
 // The acceptor has not raised its frame limit, so the dialer is no member yet.
-TEST_P(StripedLink, RefusedConnectionsLeaveTheLinkAsItIs) {
+TEST_P(StripedLink, RefusedConnectionsAreReleasedAndLeaveTheLinkAsItIs) {
+  const auto descriptors = [] {
+    const std::filesystem::directory_iterator all("/proc/self/fd");
+    return std::distance(begin(all), end(all));
+  };
+  const auto before = descriptors();
   as_tcp(*dialer).use_parallel_connections();
   const Time late = stage.late();
-  while (stage.unlimited().parallel_connections < 8 && stage.loop().now() < late) {
-    exchange(*dialer, *acceptor);
-  }
   for (int i = 0; i < 10; ++i) exchange(*dialer, *acceptor);
+  while (descriptors() > before && stage.loop().now() < late) exchange(*dialer, *acceptor);
+  EXPECT_EQ(descriptors(), before);
   exchange(*acceptor, *dialer);
   EXPECT_FALSE(as_tcp(*dialer).sends_stripes());
-  EXPECT_EQ(stage.unlimited().parallel_connections, 8U) << "those of the dialer only";
+  EXPECT_EQ(stage.unlimited().parallel_connections, 0U);
 }
 
 }  // namespace
