@@ -127,6 +127,17 @@ void RoundJudge::round_ended(const PeerId& peer, const RoundReport& report,
   judge_losses(round);
 }
 
+// Each lost member but the first can put chunks in front of those that were sent already.
+void RoundJudge::buffered(const PeerId& peer, const RoundReport& report, std::size_t most,
+                          std::size_t window) {
+  if (report.members.empty()) return;
+  if (most >= window) ++counters_.full_windows;
+  const std::size_t lost = report.members.size() - report.view.count();
+  if (most <= window * std::max<std::size_t>(lost, 1)) return;
+  object("window", peer, report.time,
+         fmt::format("buffered {} chunks of one member; the window is {}", most, window));
+}
+
 void RoundJudge::judge_alone(const PeerId& peer, RoundTime time, const WeightedVector& left) {
   const bool untouched = same(brought_.at({peer, time}).back(), left);
   if (!untouched) object("R6", peer, time, "met nobody and holds something else");

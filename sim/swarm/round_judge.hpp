@@ -40,6 +40,9 @@ class RoundJudge {
   void round_begins(const PeerId& peer, RoundTime time, const WeightedVector& given, Time now);
   void round_ended(const PeerId& peer, const RoundReport& report, const WeightedVector& left,
                    Time now);
+  // `most`: contributions of one member that waited at the peer at once during that round.
+  void buffered(const PeerId& peer, const RoundReport& report, std::size_t most,
+                std::size_t window);
   // The peer is killed and comes back: its round never ends.
   void dies(const PeerId& peer) {
     under_way_.erase(peer);
@@ -63,6 +66,7 @@ class RoundJudge {
     std::size_t chunks_judged = 0;
     std::size_t refusals = 0;
     std::size_t rounds_with_loss = 0;
+    std::size_t full_windows = 0;
   };
   const Counters& counters() const { return counters_; }
 

@@ -116,6 +116,7 @@ class Run {
     if (!scenario_.claim_places) options.place = index;
     options.steps = scenario_.steps;
     options.weight = weight_of(index);
+    options.window = scenario_.window;
     options.works = scenario_.local_work;
     options.between_steps = scenario_.between_steps;
     options.goes_on = scenario_.local_work || has_aftermath();

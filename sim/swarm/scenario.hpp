@@ -71,7 +71,9 @@ struct Scenario {
   std::size_t largest_group = 0;  // RunPlan: the grid follows the number of peers
   std::uint64_t elements = 1000;
   std::uint64_t steps = 2;
-  std::size_t late = 0;           // peers that come when the others are under way
+  std::size_t window =
+      0;                 // send window in chunks; 0: the product's, which short vectors never fill
+  std::size_t late = 0;  // peers that come when the others are under way
   std::size_t outbound_only = 0;  // the last of them accept no connections
   std::size_t unaware = 0;        // the last of those find it out by themselves
   double grouped = 0;             // of the peers' rounds at least this share must be with others

@@ -184,6 +184,7 @@ class Sentence {
   }
   std::string said(const RoundId&, const LeftOut&) const { return "you were left out"; }
   std::string said(const RoundId&, const Alive&) const { return "I am there, and wait"; }
+  std::string said(const RoundId&, const Finished&) const { return "I have every result"; }
 
   std::string records(const std::vector<SignedRecord>& records) const {
     std::string text;

@@ -122,6 +122,7 @@ Task<> SwarmPeer::join() {
     }
   }
   participant_.averager().observe(*this);
+  if (options_.window > 0) participant_.averager().use_window(options_.window);
 }
 
 // Local steps beside the averaging steps.
@@ -240,8 +241,10 @@ void SwarmPeer::round_begins(RoundTime time, const WeightedVector& vector) {
 
 void SwarmPeer::round_ended(const RoundReport& report, const WeightedVector& vector) {
   if (report.outcome == RoundOutcome::averaged) ++rounds_averaged_;
-  host_.tell([this, report, vector, now = loop_.now()] {
+  const std::size_t buffered = participant_.averager().most_buffered();
+  host_.tell([this, report, vector, buffered, now = loop_.now()] {
     judge_.round_ended(id_, report, vector, now);
+    if (options_.window > 0) judge_.buffered(id_, report, buffered, options_.window);
     if (options_.on_round_ended) options_.on_round_ended(report, vector);
   });
 }

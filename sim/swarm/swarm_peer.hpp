@@ -33,6 +33,7 @@ struct SwarmPeerOptions {
   std::optional<std::uint64_t> place;
   std::uint64_t steps = 2;  // until it is done
   double weight = 1;
+  std::size_t window = 0;  // Scenario::window
   Poison poison = Poison::none;
   bool repeats = false;  // sends every chunk several times
   bool late = false;     // the others are under way: it downloads their state

@@ -125,8 +125,8 @@ constexpr std::string_view kinds[] = {"unreadable",
                                       ""};
 static_assert(std::size(kinds) == std::variant_size_v<Utterance>);
 
-constexpr std::string_view reduce_kinds[] = {"take stock", "promise", "install", "left out",
-                                             "alive"};
+constexpr std::string_view reduce_kinds[] = {"take stock", "promise", "install",
+                                             "left out",   "alive",   "finished"};
 static_assert(std::size(reduce_kinds) == std::variant_size_v<decltype(ReduceNote::content)>);
 
 }  // namespace

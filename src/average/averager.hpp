@@ -137,6 +137,8 @@ class Averager {
   // What others sent before this peer was ready for it, and is still kept.
   std::size_t early_frames() const { return all_reduce_.early_frames(); }
   std::size_t rounds_kept() const { return all_reduce_.rounds_kept(); }
+  std::size_t most_buffered() const { return all_reduce_.most_buffered(); }
+  void use_window(std::size_t chunks) { all_reduce_.use_window(chunks); }
   std::size_t early_questions() const { return matchmaking_.early_questions(); }
   std::string explain() const;
   // Empty while a newcomer looks for one.

@@ -7,6 +7,7 @@
 
 #include "base/assert.hpp"
 #include "base/shared_draft.hpp"
+#include "codec/codec.hpp"
 #include "moshpit/peer.hpp"
 #include "reduce/round.hpp"
 #include "reduce/shares.hpp"
@@ -21,6 +22,8 @@ namespace {
 constexpr std::size_t remembered_rounds = 64;
 // Of finished rounds that others may still ask about.
 constexpr std::size_t most_finished_bytes = 32u << 20;
+// Confirmations are n(n-1) messages. Below 1 MiB they would cost more than the memory is worth.
+constexpr std::size_t least_confirmed_elements = 1u << 18;
 // To free a large vector takes the processor milliseconds. First whoever waits for the new one gets
 // it, and other members on this machine end their round.
 constexpr Duration before_freeing = std::chrono::milliseconds(4);
@@ -86,7 +89,7 @@ RoundLimits AllReduce::limits(const Group& group, std::size_t elements) const {
   return round_limits(measured);
 }
 
-RoundPlan AllReduce::plan(const Group& group, RoundLimits limits) const {
+RoundPlan AllReduce::plan(const Group& group, std::size_t elements, RoundLimits limits) const {
   RoundPlan plan;
   plan.id = group.id;
   plan.self = group.self;
@@ -95,16 +98,20 @@ RoundPlan AllReduce::plan(const Group& group, RoundLimits limits) const {
   plan.codec = codec_;
   for (const Contact& member : group.members) plan.owners.push_back(!member.addresses.empty());
   plan.shares = shares_of(group);
+  const auto chunk_bytes =
+      static_cast<double>(encoded_size(codec_, ChunkLayout(elements).chunk_elements()));
+  plan.window = window_.value_or(send_window(group.size(), chunk_bytes * network_.bulk_weight()));
+  plan.confirms = window_ || elements >= least_confirmed_elements;
   return plan;
 }
 
 Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLimits limits) {
   let_go_before(group);
   let_go_of_surplus();  // they may hold the spare values too
-  RoundPlan terms = plan(group, limits);
+  RoundPlan terms = plan(group, vector.values.size(), limits);
   const bool may_own = terms.owners[group.self];
   const double part = terms.shares[group.self] * static_cast<double>(group.size());
-  terms.spare = std::move(spare_);
+  terms.spare = spare_.take();
   auto round = std::make_unique<Round>(network_, group, std::move(terms), vector);
   Running running(*this, *round);
   replay_early(*round);
@@ -113,6 +120,7 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   co_await round->assign(vector);
   keep_spare(std::move(before), vector.values);
   RoundReport report = round->report();
+  most_buffered_ = round->reducer().counters().most_buffered;
   const std::uint64_t moved = std::max(report.bytes_sent, report.bytes_received);
   const RoundTraffic& traffic = round->traffic();
   goodput_.learn(traffic.on_the_wire(moved), report.reducing);
@@ -138,16 +146,26 @@ void AllReduce::let_go_before(const Group& group) {
 // of a round that answers no more.
 void AllReduce::keep_spare(Values before, const Values& after) {
   if (SharedDraft::is_free(before)) {
-    spare_ = std::move(before);
+    spare_.offer(std::move(before));
   } else if (codec_ != Codec::fp32 && after.data() != before.data()) {
-    spare_ = after;
+    spare_.offer(after);
   }
 }
 
 void AllReduce::go_on_answering(std::unique_ptr<Round> round) {
   finished_rounds_.push_back(std::move(round));
   const Round& last = *finished_rounds_.back();
+  latest_finished_ = last.id();
   tasks_.spawn(let_go(last.id(), last.answers_until()));
+  let_go_of_confirmed();
+}
+
+void AllReduce::let_go_of_confirmed() {
+  const auto is_confirmed = [](const auto& round) { return round->reducer().is_confirmed(); };
+  for (const auto& round : finished_rounds_) {
+    if (is_confirmed(round)) spare_.offer(round->reducer().held_values());
+  }
+  std::erase_if(finished_rounds_, is_confirmed);
 }
 
 // The last one stays always; each holds as much as its vector.
@@ -158,7 +176,7 @@ bool AllReduce::has_surplus() const {
 
 void AllReduce::let_go_of_surplus() {
   while (has_surplus()) {
-    if (spare_.empty()) spare_ = finished_rounds_.front()->reducer().held_values();
+    spare_.offer(finished_rounds_.front()->reducer().held_values());
     finished_rounds_.pop_front();
   }
 }
@@ -168,7 +186,7 @@ Task<> AllReduce::let_go(RoundId id, Time deadline) {
   let_go_of_surplus();
   co_await network_.loop().sleep_until(deadline);
   std::erase_if(finished_rounds_, [&](const auto& round) { return round->id() == id; });
-  if (finished_rounds_.empty()) spare_ = {};
+  if (id == latest_finished_) spare_ = {};
 }
 
 Round* AllReduce::finished_round(const RoundId& id) const {
@@ -195,7 +213,10 @@ void AllReduce::hear(const PeerId& from, Bytes message) {
     return current_->hear(from, std::move(message));
   }
   if (!round) return;
-  if (Round* finished = finished_round(*round)) return finished->hear(from, std::move(message));
+  if (Round* finished = finished_round(*round)) {
+    finished->hear(from, std::move(message));
+    return let_go_of_confirmed();
+  }
   const bool is_over = std::ranges::find(finished_, *round) != finished_.end();
   if (is_over) return decline(from, message);
   early_.keep(from, *round, std::move(message), network_.loop().now());

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "loop/event.hpp"
@@ -20,6 +21,7 @@
 #include "reduce/early_frames.hpp"
 #include "reduce/limits.hpp"
 #include "reduce/measured_bandwidth.hpp"
+#include "reduce/spare_vectors.hpp"
 #include "reduce/weighted_vector.hpp"
 #include "wire/group.hpp"
 
@@ -36,6 +38,10 @@ class AllReduce final : public Service {
 
   // Of the rounds from now on: what the members of a group agree on. Not while one runs.
   void use(Codec codec) { codec_ = codec; }
+
+  // Treats short vectors like long ones, for the simulator: rounds have a send window of so many
+  // chunks, and are confirmed. Requires: every member does the same.
+  void use_window(std::size_t chunks) { window_ = chunks; }
 
   // The limits for a group and a vector of this size: from measured round trips and rates.
   RoundLimits limits(const Group& group, std::size_t elements) const;
@@ -55,6 +61,8 @@ class AllReduce final : public Service {
   std::size_t early_frames() const { return early_.count(); }
   // That are over and still answered for.
   std::size_t rounds_kept() const { return finished_rounds_.size(); }
+  // The most contributions of one member that waited here at once, in the latest round.
+  std::size_t most_buffered() const { return most_buffered_; }
 
   Task<Bytes> answer(Contact from, Bytes question) override;
   void hear(const PeerId& from, Bytes message) override;
@@ -63,7 +71,7 @@ class AllReduce final : public Service {
  private:
   class Running;
 
-  RoundPlan plan(const Group& group, RoundLimits limits) const;
+  RoundPlan plan(const Group& group, std::size_t elements, RoundLimits limits) const;
   void replay_early(Round& round);
   Task<> forget_early();
   void let_go_before(const Group& group);
@@ -72,6 +80,7 @@ class AllReduce final : public Service {
   Task<> let_go(RoundId id, Time deadline);
   bool has_surplus() const;
   void let_go_of_surplus();
+  void let_go_of_confirmed();
   Round* finished_round(const RoundId& id) const;
   void decline(const PeerId& to, ByteView message);
 
@@ -87,7 +96,10 @@ class AllReduce final : public Service {
   Round* current_ = nullptr;
   // Until they answer no more: others may need what they hold.
   std::deque<std::unique_ptr<Round>> finished_rounds_;
-  Values spare_;  // of an earlier round: memory for what the next one makes
+  RoundId latest_finished_;
+  SpareVectors spare_;
+  std::optional<std::size_t> window_;
+  std::size_t most_buffered_ = 0;
   TaskGroup tasks_;
 };
 

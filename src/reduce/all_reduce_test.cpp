@@ -301,6 +301,9 @@ void one_fault(std::uint64_t seed, std::size_t& disturbed) {
   Random random(seed * 7 + 1);
   const std::size_t count = 2 + static_cast<std::size_t>(random.below(5));
   RoundWorld group(seed, count, 12000, model);
+  for (RoundMember* peer : group.peers) {
+    if (seed % 2 == 1) peer->all_reduce.use_window(2);
+  }
   const auto fault = static_cast<Fault>(random.below(5));
   const auto victim = static_cast<std::size_t>(random.below(count));
   const auto moment = Duration(static_cast<Duration::rep>(random.below(250'000'000)));

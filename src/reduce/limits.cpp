@@ -25,6 +25,12 @@ constexpr double most_claimed = 16;
 // For whoever has work in its loop to look at its links.
 constexpr Duration shortest_turn = std::chrono::milliseconds(8);
 
+// The windows of all contributors at one author. A link of 1 Gbit/s delivers 25 MB in a round trip
+// of 200 ms, and queues and retransmissions can double that time.
+constexpr double author_buffer_bytes = 64 << 20;
+// One contribution travels while the result of the one before comes back.
+constexpr std::size_t smallest_send_window = 2;
+
 // Of the slowest line, in seconds a byte. `moved`: vectors that a member with an equal share sends.
 double pace_of(const RoundMeasurements& measured, double moved) {
   const double own = 1 / measured.goodput;
@@ -58,6 +64,12 @@ RoundLimits round_limits(const RoundMeasurements& measured) {
   limits.round = 4 * transfer + (1 + ballots) * limits.closing;
   limits.turn = shortest_turn + measured.round_trip / 2;
   return limits;
+}
+
+std::size_t send_window(std::size_t members, double chunk_bytes) {
+  const auto contributors = static_cast<double>(std::max<std::size_t>(members, 2) - 1);
+  const double chunks = author_buffer_bytes / (contributors * std::max(chunk_bytes, 1.0));
+  return std::max(smallest_send_window, static_cast<std::size_t>(chunks));
 }
 
 void Goodput::learn(std::uint64_t bytes, Duration duration) {

@@ -48,6 +48,10 @@ struct RoundMeasurements {
 // Requires: at least one member and a goodput above zero.
 RoundLimits round_limits(const RoundMeasurements& measured);
 
+// How many contributions a member may send to one author ahead of that author's results
+// (docs/internals/data-path.md). Every member computes the same number.
+std::size_t send_window(std::size_t members, double chunk_bytes);
+
 // Learns the goodput from the rounds that were run.
 class Goodput {
  public:

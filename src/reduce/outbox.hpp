@@ -15,6 +15,7 @@ struct Outbox {
   std::deque<std::size_t> contributions;  // chunks
   bool empty() const { return notes.empty() && results.empty() && contributions.empty(); }
 
+  std::size_t unanswered = 0;  // contributions in the send window
   bool result_next = false;
   bool told_lately = false;  // something was taken since the last tick
 };

@@ -32,6 +32,8 @@ Reducer::Reducer(RoundPlan plan, const WeightedVector& vector, Time now)
       chunks_(layout_.count()),
       results_(plan_.codec, layout_),
       outboxes_(plan_.owners.size()),
+      buffered_(plan_.owners.size()),
+      unblocked_at_(now),
       losses_(plan_.owners.size()) {
   MOSHPIT_ASSERT(plan_.self < members() && members() <= group_size_limit);
   // It is wanted from the beginning for means of fp32, and for what other codecs round off.
@@ -44,7 +46,7 @@ Reducer::Reducer(RoundPlan plan, const WeightedVector& vector, Time now)
     awaited_[member] = member != plan_.self;
   }
   count_open();
-  for (std::size_t chunk = 0; chunk < chunks_.size(); ++chunk) contribute(chunk);
+  open_windows();
   while (issue_next()) {  // only a lonely member waits for nobody
   }
   conclude();
@@ -168,6 +170,8 @@ void Reducer::take_contribution(std::size_t from, const ChunkView& chunk, Bytes 
     ++counters_.duplicates;
     return;
   }
+  count_buffered(from);
+  if (exceeds_window(from)) return refuse(from, "sent more chunks than its send window allows");
   if (complete(index)) issue(index);
 }
 
@@ -201,6 +205,7 @@ void Reducer::disconnected(std::size_t member, std::string sentence, Time now) {
 void Reducer::tick(Time now) {
   silence_.tick(now);
   if (settled()) return;
+  leave_out_laggards(now);
   for (std::size_t member = 0; member < members(); ++member) {
     if (member != plan_.self) look_for_silence(member, now);
   }
@@ -243,14 +248,15 @@ void Reducer::look_for_silence(std::size_t member, Time now) {
 }
 
 // Whoever waits for this member's results or for the ballot that it calls must not take it for
-// frozen while it waits itself.
+// frozen while it waits itself. Neither must an author whose window holds it back.
 void Reducer::show_life() {
   const bool waited_for = ballots_.calling() || open_from_[plan_.self] > 0;
   for (std::size_t member = 0; member < members(); ++member) {
     Outbox& outbox = outboxes_[member];
     const bool told = std::exchange(outbox.told_lately, false);
     const bool there = ballots_.view()[member] && !is_gone(member);
-    if (waited_for && !told && there && member != plan_.self) note(member, {}, Alive{});
+    const bool awaited = waited_for || is_held_back(member);
+    if (awaited && !told && there && member != plan_.self) note(member, {}, Alive{});
   }
 }
 
@@ -285,6 +291,7 @@ void Reducer::refuse(std::size_t member, std::string sentence) {
   lose(member, LossReason::refused, std::move(sentence));
   for (Chunk& chunk : chunks_) chunk.collection.remove(member);
   leave_out(member);
+  buffered_[member] = 0;
 }
 
 // It is no author any more either.
@@ -370,7 +377,7 @@ void Reducer::offer_result(std::size_t to, std::size_t chunk) {
 
 // Its result is here.
 void Reducer::settle(std::size_t chunk) {
-  chunks_[chunk].collection.clear();
+  release(chunk);
   const ChunkHeader& result = results_.header(chunk);
   const std::size_t from = source(chunk);
   const bool author = from == plan_.self;  // whatever name the result bears
@@ -390,7 +397,9 @@ void Reducer::count_open() {
 void Reducer::conclude() {
   if (settled() || !ballots_.stands()) return;
   const bool has_all = std::ranges::all_of(open_from_, [](std::size_t open) { return open == 0; });
-  if (has_all) final_view_ = ballots_.view();
+  if (!has_all) return;
+  final_view_ = ballots_.view();
+  confirm();
 }
 
 // One of the two owns a slice, or there is something to send. Who accepts no connections reaches
@@ -437,13 +446,16 @@ std::optional<Frame> Reducer::next_result(Outbox& outbox) {
   return results_.frame(*chunk);
 }
 
-// A chunk that is settled needs no contribution any more.
+// A chunk that is settled needs no contribution any more. One that was sent before a take-over is
+// not sent again, but takes its place in the window.
 std::optional<Frame> Reducer::next_contribution(std::size_t to, Outbox& outbox) {
-  while (!settled()) {
+  while (!settled() && outbox.unanswered < plan_.window) {
     const auto chunk = take_first(outbox.contributions);
     if (!chunk) return std::nullopt;
     if (results_.has(*chunk)) continue;
-    chunks_[*chunk].contributed = to;
+    chunks_[*chunk].in_window = true;
+    ++outbox.unanswered;
+    if (std::exchange(chunks_[*chunk].contributed, to) == to) continue;
     return contribution_.frame(header_of(*chunk));
   }
   return std::nullopt;

@@ -12,6 +12,7 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -46,6 +47,8 @@ struct RoundPlan {
   double weight_limit = 0;
   Codec codec = Codec::fp32;  // of every frame
   Values spare{};             // that are not needed any more: their memory serves again
+  std::size_t window = std::numeric_limits<std::size_t>::max();  // send_window(), limits.hpp
+  bool confirms = false;  // members tell each other when they have finished
 };
 
 class Reducer {
@@ -93,6 +96,9 @@ class Reducer {
   // With every chunk.
   bool finished() const { return final_view_.has_value(); }
 
+  // Every member that could ask this one for a result has said that it finished.
+  bool is_confirmed() const;
+
   // Those of fp32 lie where assign() wants them; others are decoded there.
   bool has_results_in_place() const { return results_.in_place(); }
   // What it keeps of the vector that it ended with; nothing unless the results lie in place.
@@ -115,10 +121,11 @@ class Reducer {
   struct Counters {
     std::uint64_t bytes_sent = 0;
     std::uint64_t bytes_received = 0;
-    std::uint64_t duplicates = 0;  // was in already (R5)
-    std::uint64_t late = 0;        // the chunk was settled without it (R5)
-    std::uint64_t stale = 0;       // of another round
-    std::uint64_t refused = 0;     // R7
+    std::uint64_t duplicates = 0;   // was in already (R5)
+    std::uint64_t late = 0;         // the chunk was settled without it (R5)
+    std::uint64_t stale = 0;        // of another round
+    std::uint64_t refused = 0;      // R7
+    std::size_t most_buffered = 0;  // contributions of one member that waited here at once
   };
   const Counters& counters() const { return counters_; }
 
@@ -128,6 +135,7 @@ class Reducer {
   struct Chunk {
     Collection collection;                   // if it is ours, or may become so
     std::optional<std::size_t> contributed;  // to this author
+    bool in_window = false;                  // counts in its author's Outbox::unanswered
   };
 
   void heard(std::size_t from, Time now);
@@ -166,6 +174,16 @@ class Reducer {
   bool has_something_for(std::size_t member) const;
   ChunkHeader header_of(std::size_t chunk) const;
 
+  // Bounded memory: reducer_memory.cpp.
+  void open_windows();
+  bool is_held_back(std::size_t author) const;
+  bool exceeds_window(std::size_t member) const;
+  void count_buffered(std::size_t member);
+  void release(std::size_t chunk);
+  void leave_out_laggards(Time now);
+  bool exchanges_with(std::size_t member) const;
+  void confirm();
+
   // Taking over: reducer_ballots.cpp.
   void take_note(std::size_t from, ByteView bytes, Time now);
   void take(std::size_t from, Ballot ballot, const TakeStock& question, Time now);
@@ -173,6 +191,7 @@ class Reducer {
   void take(std::size_t from, Ballot ballot, const Install& install, Time now);
   void take(std::size_t from, Ballot ballot, const LeftOut& answer, Time now);
   void take(std::size_t, Ballot, const Alive&, Time) {}
+  void take(std::size_t from, Ballot, const Finished&, Time) { confirmed_.set(from); }
   MemberSet suspects() const { return suspicions_.all() & ballots_.view(); }
   bool is_stuck() const;
   std::size_t turn_to_call() const;
@@ -215,7 +234,10 @@ class Reducer {
   std::size_t looked_at_ = 0;           // so many chunks, since more of them may be complete
   std::size_t offered_ = 0;
   std::vector<Outbox> outboxes_;
-  MemberSet awaited_;  // contributors whose missing chunks are waited for
+  MemberSet awaited_;                  // contributors whose missing chunks are waited for
+  std::vector<std::size_t> buffered_;  // contributions in the collections, by their sender
+  Time unblocked_at_;                  // when laggards were last left out
+  MemberSet confirmed_;                // have said that they finished
   bool left_out_ = false;
   std::optional<Time> call_due_;
   // For a ballot that is not installed here yet, by sender and chunk.

@@ -125,7 +125,6 @@ void Reducer::adopt(Time now) {
   awaited_ &= view;
   for (std::size_t member = 0; member < members(); ++member) {
     outboxes_[member].results.clear();
-    outboxes_[member].contributions.clear();
     if (view[member]) {
       suspicions_.excuse(member);
       continue;
@@ -136,8 +135,8 @@ void Reducer::adopt(Time now) {
   for (std::size_t chunk = 0; chunk < chunks_.size(); ++chunk) {
     const auto holder = ballots_.holder(chunk);
     if (holder == plan_.self) hand_on(chunk);
-    if (!holder && !settled()) contribute(chunk);
   }
+  open_windows();
   take_early_results();
   conclude();
 }

@@ -11,7 +11,6 @@ namespace moshpit {
 void Reducer::contribute(std::size_t chunk) {
   const std::size_t author = ballots_.author(chunk);
   if (author == plan_.self) return contribute_own(chunk);
-  if (chunks_[chunk].contributed == author) return;
   outboxes_[author].contributions.push_back(chunk);
   ++offered_;
 }

@@ -61,7 +61,19 @@ TEST_P(SpareValues, WhoKeepsWhatItGaveWritesOverItAndTheMeansTakeTurns) {
   }
   EXPECT_EQ(given.size(), 1u);
   // What a codec owes has no memory yet in the first round.
-  EXPECT_LE(means.size(), GetParam() == Codec::fp32 ? 2u : 3u);
+  EXPECT_LE(means.size(), GetParam() == Codec::fp32 ? 1u : 3u);
+  EXPECT_EQ(group.peers[0]->all_reduce.rounds_kept(), 0u) << "the other member has confirmed";
+}
+
+TEST_P(SpareValues, ACallerThatKeepsItsLastMeanNeedsOneVectorMore) {
+  std::set<const float*> means;
+  const Values values = all(1);
+  Values last;
+  for (unsigned round = 0; round < rounds; ++round) {
+    last = mean_of(values, round);
+    means.insert(last.data());
+  }
+  EXPECT_LE(means.size(), GetParam() == Codec::fp32 ? 2u : 4u);
 }
 
 TEST_P(SpareValues, WhatWasGivenAwayHoldsALaterMean) {

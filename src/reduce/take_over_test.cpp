@@ -21,7 +21,8 @@ std::uint64_t rounds() {
 // A table whose members may stand still, and whose links may be cut: what is on them is lost.
 class Storm {
  public:
-  explicit Storm(std::uint64_t seed) : random_(seed), table_(some_table(random_)) {
+  explicit Storm(std::uint64_t seed)
+      : random_(seed), window_(seed % 3), table_(some_table(random_, window_)) {
     faults_ = static_cast<int>(random_.below(6));
   }
 
@@ -49,13 +50,13 @@ class Storm {
   std::size_t size() const { return table_.reducers.size(); }
 
  private:
-  static RoundTable some_table(Random& random) {
+  static RoundTable some_table(Random& random, std::size_t window) {
     const auto count = static_cast<std::size_t>(3 + random.below(4));
     std::vector<bool> owners;
     for (std::size_t i = 0; i < count; ++i) owners.push_back(random.chance(0.8));
-    const auto elements = static_cast<std::size_t>(1 + random.below(1500));
+    const auto elements = static_cast<std::size_t>(1 + random.below(window > 0 ? 5000 : 1500));
     const auto codec = static_cast<Codec>(random.below(4));
-    return {random_members(count, elements, random), std::move(owners), 1e6, codec};
+    return {random_members(count, elements, random), std::move(owners), 1e6, codec, window};
   }
 
   bool runs(std::size_t member) const {
@@ -64,6 +65,8 @@ class Storm {
   void look_at_counters() {
     for (const auto& reducer : table_.reducers) {
       EXPECT_TRUE(!reducer || ReducerProbe::counts_right(*reducer));
+      if (!reducer || window_ == 0) continue;
+      EXPECT_LE(ReducerProbe::buffered(*reducer), window_ * (size() - 2));
     }
   }
   bool over() {
@@ -131,6 +134,7 @@ class Storm {
   }
 
   Random random_;
+  std::size_t window_;  // 0: none
   RoundTable table_;
   MemberSet frozen_;
   int faults_ = 0;

@@ -57,6 +57,7 @@ void put(const Install& install, wire::ReduceNote& out) {
 
 void put(const LeftOut&, wire::ReduceNote& out) { out.mutable_left_out(); }
 void put(const Alive&, wire::ReduceNote& out) { out.mutable_alive(); }
+void put(const Finished&, wire::ReduceNote& out) { out.mutable_finished(); }
 
 std::optional<ChunkSet> chunks_from_wire(const std::string& bytes,
                                          std::optional<std::size_t> chunks) {
@@ -115,6 +116,8 @@ bool take_content(const wire::ReduceNote& message, std::optional<std::size_t> ch
       return take(std::optional(LeftOut()), note);
     case wire::ReduceNote::kAlive:
       return take(std::optional(Alive()), note);
+    case wire::ReduceNote::kFinished:
+      return take(std::optional(Finished()), note);
     case wire::ReduceNote::NOTE_NOT_SET:
       return false;
   }

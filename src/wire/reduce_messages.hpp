@@ -55,10 +55,15 @@ struct Alive {
   bool operator==(const Alive&) const = default;
 };
 
+// The sender holds every result, and will ask for none.
+struct Finished {
+  bool operator==(const Finished&) const = default;
+};
+
 struct ReduceNote {
   RoundId round;
   Ballot ballot;
-  std::variant<TakeStock, Promise, Install, LeftOut, Alive> content;
+  std::variant<TakeStock, Promise, Install, LeftOut, Alive, Finished> content;
 
   bool operator==(const ReduceNote&) const = default;
 };

@@ -28,7 +28,8 @@ std::vector<ReduceNote> some_notes() {
           {some_round(), {1, 2}, Promise{view, some_chunks()}},
           {some_round(), {4'000'000'000u, 255}, install},
           {some_round(), {1, 2}, LeftOut{}},
-          {some_round(), {}, Alive{}}};
+          {some_round(), {}, Alive{}},
+          {some_round(), {}, Finished{}}};
 }
 
 TEST(ReduceMessages, TheyComeBack) {

@@ -46,6 +46,7 @@ void run_seed(const Scenario& scenario, const std::string& file, std::uint64_t s
   }
   totals.findings += findings.size();
   totals.judged.chunks_judged += outcome.judged.chunks_judged;
+  totals.judged.full_windows += outcome.judged.full_windows;
   totals.judged.refusals += outcome.judged.refusals;
   totals.judged.rounds_with_loss += outcome.judged.rounds_with_loss;
   totals.steps_to_agree = std::max(totals.steps_to_agree, outcome.steps_to_agree);
@@ -61,6 +62,9 @@ std::vector<std::string> nothing_to_judge(const Scenario& scenario, const Totals
   if (scenario.faults.poison > 0 && totals.judged.refusals == 0) {
     sentences.push_back("nothing was refused");
   }
+  if (scenario.window > 0 && totals.judged.full_windows == 0) {
+    sentences.push_back("no send window was ever full");
+  }
   if (scenario.faults.victims() > 0 && totals.misfortunes_hit == 0) {
     sentences.push_back("no fault hit a round");
   }
@@ -73,6 +77,7 @@ void print(const Scenario& scenario, const Options& options, const Totals& total
   fmt::print("{:4} faults, {:4} in a round  {:5} rounds lost a peer  trace {}", totals.misfortunes,
              totals.misfortunes_hit, totals.judged.rounds_with_loss,
              RoundId{totals.traces.digest()}.brief());
+  if (scenario.window > 0) fmt::print("  {} full windows", totals.judged.full_windows);
   if (totals.worst_error > 0) fmt::print("  worst error {:.2g}", totals.worst_error);
   if (!scenario.faultless()) fmt::print("  agree after {} steps", totals.steps_to_agree);
   fmt::print("\n");

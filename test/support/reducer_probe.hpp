@@ -1,6 +1,7 @@
 // ReducerProbe: looks into a reducer, and suspects without waiting. For tests only.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -29,6 +30,15 @@ struct ReducerProbe {
       if (!reducer.results_.has(i)) ++open_from[reducer.source(i)];
     }
     return open_from == reducer.open_from_;
+  }
+  // The most contributions of one member in its collections, counted afresh.
+  static std::size_t buffered(const Reducer& reducer) {
+    std::vector<std::size_t> of(reducer.members());
+    for (const Reducer::Chunk& chunk : reducer.chunks_) {
+      for (const auto& entry : chunk.collection.entries()) ++of[entry.member];
+    }
+    of[reducer.plan_.self] = 0;
+    return of == reducer.buffered_ ? std::ranges::max(of) : SIZE_MAX;
   }
   static Time call_due(const Reducer& reducer) { return *reducer.call_due_; }
   // Not to ask again what it has asked.
