@@ -102,8 +102,9 @@ std::string RoundJudge::forgotten(const PeerId& peer, RoundTime time, const Held
 void RoundJudge::round_begins(const PeerId& peer, RoundTime time, const WeightedVector& given,
                               Time now) {
   const WeightedVector vector = as_contributed(given, codec_);
-  const auto held = held_.find(peer);
-  const std::string what = held == held_.end() ? "" : forgotten(peer, time, held->second, vector);
+  const auto held = held_[peer].find(fragments_[peer]);
+  const std::string what =
+      held == held_[peer].end() ? "" : forgotten(peer, time, held->second, vector);
   if (!what.empty()) object("R6", peer, time, what);
   brought_[{peer, time}].push_back(vector);
   under_way_.insert_or_assign(peer, UnderWay{time, now});
@@ -114,7 +115,7 @@ void RoundJudge::round_ended(const PeerId& peer, const RoundReport& report,
   const WeightedVector vector = as_contributed(left, codec_);
   judge_time(peer, report, now);
   under_way_.erase(peer);
-  held_.insert_or_assign(peer, Held{report.time, vector});
+  held_[peer].insert_or_assign(fragments_[peer], Held{report.time, vector});
   if (poisoners_.contains(peer)) return;
   if (report.members.empty()) return judge_alone(peer, report.time, vector);
   const Ended round{peer, report, brought_to(report, vector), vector};
@@ -144,8 +145,8 @@ void RoundJudge::judge_alone(const PeerId& peer, RoundTime time, const WeightedV
 }
 
 void RoundJudge::step_ended(const PeerId& peer, const Values& values) {
-  const auto held = held_.find(peer);
-  if (held == held_.end() || same_bytes(held->second.vector.values, values)) return;
+  const auto held = held_[peer].find(fragments_[peer]);
+  if (held == held_[peer].end() || same_bytes(held->second.vector.values, values)) return;
   findings_.add("R6",
                 fmt::format("peer {}, step {}: is given something else than its last round left",
                             peer.brief(), held->second.time.step));

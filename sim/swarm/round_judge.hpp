@@ -36,6 +36,8 @@ class RoundJudge {
     if (round != under_way_.end()) round->second.frozen = true;
   }
 
+  // Each fragment has its own residual. Without this call a peer averages fragment 0.
+  void step_begins(const PeerId& peer, std::uint32_t fragment) { fragments_[peer] = fragment; }
   // `now`: the peer's clock, read by the judge and not by the product.
   void round_begins(const PeerId& peer, RoundTime time, const WeightedVector& given, Time now);
   void round_ended(const PeerId& peer, const RoundReport& report, const WeightedVector& left,
@@ -143,7 +145,8 @@ class RoundJudge {
   std::map<Key, std::deque<WeightedVector>> brought_;
   std::map<std::pair<RoundId, std::size_t>, std::vector<Result>> results_;
   std::map<PeerId, UnderWay> under_way_;
-  std::map<PeerId, Held> held_;
+  std::map<PeerId, std::uint32_t> fragments_;             // of each peer's latest step
+  std::map<PeerId, std::map<std::uint32_t, Held>> held_;  // by fragment
   std::map<RoundId, std::vector<Seen>> seen_;  // of groups whose members all accept connections
   MassJudge mass_;
   Counters counters_;

@@ -115,6 +115,7 @@ class Run {
     options.plan = plan();
     if (!scenario_.claim_places) options.place = index;
     options.steps = scenario_.steps;
+    options.fragments = scenario_.fragments;
     options.weight = weight_of(index);
     options.window = scenario_.window;
     options.works = scenario_.local_work;

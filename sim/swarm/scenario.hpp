@@ -79,7 +79,10 @@ struct Scenario {
   double grouped = 0;             // of the peers' rounds at least this share must be with others
   bool unequal_weights = false;
   std::vector<Codec> codecs{Codec::fp32};  // the seeds take turns; at least one
-  bool claim_places = true;                // otherwise peer i has place i
+  // The steps take turns with so many error-feedback residuals. A round knows nothing else of
+  // fragments, so all have the same vector.
+  std::uint64_t fragments = 1;
+  bool claim_places = true;      // otherwise peer i has place i
   bool real_signatures = false;  // Ed25519, which takes the computer a hundred times as long
   bool aftermath = false;        // is judged without faults as well (aftermath.hpp)
   // Beside the averaging steps, which then go on until the last peer has done its own. Without it

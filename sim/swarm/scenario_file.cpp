@@ -191,6 +191,7 @@ void read_scenario(Section& section, Scenario& scenario, std::string& grid) {
   section.number("grouped", scenario.grouped, 0, 1);
   section.flag("unequal_weights", scenario.unequal_weights);
   section.codecs("codecs", scenario.codecs);
+  section.count("fragments", scenario.fragments, 1, steps_limit);
   section.flag("claim_places", scenario.claim_places);
   section.flag("real_signatures", scenario.real_signatures);
   section.flag("aftermath", scenario.aftermath);

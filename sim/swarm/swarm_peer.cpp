@@ -161,6 +161,9 @@ StepRequest SwarmPeer::request() {
   StepRequest request;
   request.values = own_;
   request.weight = options_.weight;
+  request.fragment =
+      static_cast<std::uint32_t>(participant_.averager().steps_begun() % options_.fragments);
+  host_.tell([this, fragment = request.fragment] { judge_.step_begins(id_, fragment); });
   if (options_.poison == Poison::negative_weight) request.weight = -1;
   if (options_.poison == Poison::too_heavy) request.weight = 2 * options_.plan.weight_limit;
   if (options_.poison == Poison::not_finite) {

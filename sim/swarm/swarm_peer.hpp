@@ -32,6 +32,7 @@ struct SwarmPeerOptions {
   std::vector<Address> entrance;  // empty: this peer founds the run
   std::optional<std::uint64_t> place;
   std::uint64_t steps = 2;  // until it is done
+  std::uint64_t fragments = 1;
   double weight = 1;
   std::size_t window = 0;  // Scenario::window
   Poison poison = Poison::none;

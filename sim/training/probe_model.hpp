@@ -1,6 +1,9 @@
 // ProbeModel: a model whose parameters show what training did to them. One counts the samples that
 // the model has learnt from, one is moved only by bad updates, and the others learn a noisy target
 // that differs from peer to peer.
+//
+// The counter and the canary have int4 blocks of their own, so that the rounding of larger values
+// does not hide them. Parameters without a role stay zero.
 #pragma once
 
 #include <array>
@@ -13,16 +16,27 @@ namespace moshpit::sim {
 
 class ProbeModel {
  public:
-  using Parameters = std::array<float, 8>;
+  // Of int4. Two or three fragments of six blocks begin at a block.
+  static constexpr std::size_t block = 64;
+  using Parameters = std::array<float, 6 * block>;
   static constexpr std::size_t counter = 0;
-  static constexpr std::size_t canary = 1;
-  static constexpr std::size_t first_learnt = 2;
+  // It moves by a sixteenth of what the counter does. int4 rounds that to zero, so only error
+  // feedback can send it. Without a codec the ratio stays exact, because it is a power of two.
+  static constexpr std::size_t trickle = 1;
+  static constexpr float trickle_ratio = 1.0F / 16;
+  static constexpr std::size_t canary = block;
+  static constexpr std::array learnt{2 * block, 2 * block + 1, 3 * block,
+                                     4 * block, 4 * block + 1, 4 * block + 2};
 
   // In batches. The counter moves so little that it does not show in the norm of an update.
   static double counted(const Parameters& parameters) { return parameters[counter] / count_unit; }
+  // How many batches the trickle is behind its share of the counter.
+  static double unsent(const Parameters& parameters) {
+    return (double{trickle_ratio * parameters[counter]} - parameters[trickle]) / count_unit;
+  }
 
   explicit ProbeModel(Random random) : random_(random) {
-    for (float& target : targets_) target = static_cast<float>(random_.normal());
+    for (const std::size_t i : learnt) targets_[i] = static_cast<float>(random_.normal());
   }
 
   TrainedModel trained() {
@@ -32,8 +46,9 @@ class ProbeModel {
   // The optimizer step that takes these gradients adds `batches` to the counter.
   void compute_gradients(double batches) {
     gradients_[counter] = static_cast<float>(-batches * count_unit / learning_rate);
+    gradients_[trickle] = trickle_ratio * gradients_[counter];
     gradients_[canary] = 0;
-    for (std::size_t i = first_learnt; i < gradients_.size(); ++i) {
+    for (const std::size_t i : learnt) {
       gradients_[i] = parameters_[i] - targets_[i] + static_cast<float>(random_.normal());
     }
   }

@@ -4,6 +4,9 @@
 #include <array>
 #include <cmath>
 #include <fmt/format.h>
+#include <utility>
+
+#include "codec/codec.hpp"
 
 namespace moshpit::sim {
 namespace {
@@ -20,6 +23,17 @@ constexpr Duration first_absence = 4s;
 // and keeps much of its own period, which moves a learnt parameter by up to 0.8.
 constexpr double rounding_error = 1e-5;
 constexpr double mixing_error = 1;
+
+// As a part of the largest value in a block. A round rounds the contributions, then their mean.
+double error_of_a_round(Codec codec) { return 2 * encoding_error(codec, 1, 1); }
+
+// What all members' residuals can sum to, if a step moves the counter by `moved`; both are
+// weighted. A block's largest value is at most the member's part of the counter's move, of the
+// residuals that the step leaves, and of those that it finds: R <= error * (moved + 2 R).
+double largest_residual(Codec codec, double moved) {
+  const double error = error_of_a_round(codec);
+  return error * moved / (1 - 2 * error);
+}
 
 double largest_difference(const ProbeModel::Parameters& one, const ProbeModel::Parameters& other) {
   double largest = 0;
@@ -62,6 +76,12 @@ void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
     visit.largest_group = std::max(visit.largest_group, round.view.count());
     visit.has_one_dimension = round.grid.dimensions() == 1;
   }
+  if (report.rounds.size() == 1 && !report.rounds[0].chunks.empty()) {
+    const ChunkReport& chunk = report.rounds[0].chunks[0];
+    const std::size_t contributors = chunk.contributors.count();
+    const bool has_all = contributors == survivors().size();
+    if (has_all) visit.weight = chunk.mean_weight * static_cast<double>(contributors);
+  }
   steps_[report.step][peer] = visit;
   if (!is_healthy(peer)) return;
   if (settled.after[ProbeModel::canary] != 0) {
@@ -85,6 +105,7 @@ void TrainingChecker::finished(std::size_t peer, std::optional<Parameters> param
 
 std::vector<Finding> TrainingChecker::conclude() {
   if (!plan_.oversleeper) check_meetings();
+  if (plan_.run.mode != TrainingMode::moshpit_sgd) check_error_feedback();
   check_ends();
   return findings_.all();
 }
@@ -129,7 +150,9 @@ void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
   if (!met_twice(0)) return;
   ++steps_compared_;
   const Visit& first = step.at(0);
-  const double granted = first.has_one_dimension ? rounding_error : mixing_error;
+  // Each of a grid's two dimensions has a round.
+  const double on_a_grid = mixing_error * (1 + 2 * error_of_a_round(plan_.run.codec));
+  const double granted = first.has_one_dimension ? rounding_error : on_a_grid;
   for (const auto& [peer, visit] : step) {
     if (!met_twice(peer) || plan_.has(Fault::broken, peer)) continue;
     const double difference = largest_difference(*visit.shared, *first.shared);
@@ -139,6 +162,37 @@ void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
     findings_.add(
         "T3", fmt::format("peers 0 and {} differ by {:.3g} and {:.0f} batches after step {}", peer,
                           difference, batches, number));
+  }
+}
+
+// While all peers contribute, the weighted sum of what was not sent is the difference between their
+// residuals at the start and now. A step without one of them may drop its residual.
+void TrainingChecker::check_error_feedback() {
+  const Visit* previous = nullptr;
+  double unsent = 0;
+  double moved = 0;  // the most in one step
+  for (std::uint64_t number = 1; number < plan_.run.steps; number += plan_.run.fragments) {
+    const auto found = steps_[number].find(0);
+    const bool counts = found != steps_[number].end() && found->second.weight > 0 &&
+                        found->second.began >= plan_.calm_from();
+    const Visit* const visit = counts ? &found->second : nullptr;
+    const Visit* const before = std::exchange(previous, visit);
+    if (visit == nullptr || before == nullptr) {
+      unsent = 0;
+      continue;
+    }
+    const auto weighted_change = [&](auto measure) {
+      return visit->weight * (measure(visit->shared.value()) - measure(before->shared.value()));
+    };
+    unsent += weighted_change(ProbeModel::unsent);
+    moved = std::max(
+        {moved, weighted_change(ProbeModel::counted), before->weight * batches_of_a_step()});
+    if (plan_.run.codec != Codec::fp32) ++steps_summed_;
+    const double granted = 2 * largest_residual(plan_.run.codec, moved);
+    if (std::abs(unsent) <= granted) continue;
+    return findings_.add("T7", fmt::format("rounding errors add up to {:.3g} by step {}, but "
+                                           "residuals explain at most {:.3g}",
+                                           unsent, number, granted));
   }
 }
 

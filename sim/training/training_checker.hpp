@@ -7,6 +7,7 @@
 //   T4  No bad update reaches a healthy peer.
 //   T5  A bad batch costs only that batch.
 //   T6  A peer that finishes has the final model. One that cannot get it fails.
+//   T7  A codec's rounding errors do not add up from step to step.
 #pragma once
 
 #include <cstddef>
@@ -47,6 +48,8 @@ class TrainingChecker {
   std::vector<Finding> conclude();
   // The steps after the faults in which replicas were compared.
   std::size_t steps_compared() const { return steps_compared_; }
+  // The steps in which a lossy codec's rounding errors were added up.
+  std::size_t steps_summed() const { return steps_summed_; }
 
  private:
   struct Visit {
@@ -54,6 +57,7 @@ class TrainingChecker {
     std::size_t largest_group = 0;
     bool has_one_dimension = true;
     std::optional<Parameters> shared;
+    double weight = 0;  // of the mean, if one group had contributions of all survivors
   };
   using Step = std::map<std::size_t, Visit>;  // by peer
 
@@ -63,6 +67,7 @@ class TrainingChecker {
   bool all_met(const Step& step) const;
   void check_meetings();
   void check_agreement(std::uint64_t number, const Step& step);
+  void check_error_feedback();
   void check_ends();
 
   TrialPlan plan_;
@@ -70,6 +75,7 @@ class TrainingChecker {
   std::map<std::size_t, double> counted_before_faults_;
   std::map<std::size_t, std::optional<Parameters>> ends_;
   std::size_t steps_compared_ = 0;
+  std::size_t steps_summed_ = 0;
   Findings findings_;
 };
 

@@ -136,7 +136,7 @@ void Device::settled(const StepReport& report, Duration) {
   trial_.log(fmt::format(
       "{:6.2f} s  step {:2}  peer {:2}  batches {:6.1f}  canary {:g}  learnt {:8.5f} {}",
       seconds(settled.now), report.step, index_, ProbeModel::counted(latest_),
-      latest_[ProbeModel::canary], latest_[ProbeModel::first_learnt], groups));
+      latest_[ProbeModel::canary], latest_[ProbeModel::learnt[0]], groups));
 }
 
 const TrainingFault* Trial::active(TrainingFault::Kind kind, std::size_t peer) const {
@@ -244,7 +244,7 @@ TrainingTrialOutcome Trial::run() {
   for (const TrainingFault& fault : plan.faults) schedule(fault);
   while (!collect_ends() && now() < 1000s) world_.run_until(world_.now() + 1s);
   auto findings = checker.conclude();
-  return {std::move(findings), checker.steps_compared(), world_.trace()};
+  return {std::move(findings), checker.steps_compared(), checker.steps_summed(), world_.trace()};
 }
 
 }  // namespace

@@ -16,6 +16,7 @@ namespace moshpit::sim {
 struct TrainingTrialOutcome {
   std::vector<Finding> findings;
   std::size_t steps_compared = 0;
+  std::size_t steps_summed = 0;
   std::uint64_t trace = 0;  // of all messages
 };
 

@@ -28,17 +28,21 @@ std::size_t draw_peers(Random& random) {
   return draw < 0.08 ? 4 : draw < 0.33 ? 3 : 2;
 }
 
-RunPlan draw_run(Random& random, std::uint64_t seed) {
+RunPlan draw_run(Random& random, std::uint64_t seed, bool streams) {
   RunPlan run;
-  run.mode = static_cast<TrainingMode>(seed % 3);
+  run.mode = streams ? TrainingMode::outer : static_cast<TrainingMode>(seed % 3);
   run.model = "probe";
   run.steps = steps_of_a_trial;
   run.period = 4;
-  run.overlap = random.chance(0.3) ? 2 : 0;
+  run.overlap = random.chance(streams ? 0.7 : 0.3) ? 2 : 0;
   run.largest_group = 16;
   run.outer_rate = 1;
   run.outer_momentum = 0;
-  if (run.mode != TrainingMode::collective && seed / 3 % 3 == 2) {
+  // Moshpit SGD averages parameters, and refuses int4 for them.
+  if (streams || (run.mode != TrainingMode::moshpit_sgd && seed / 18 % 2 == 1)) {
+    run.codec = Codec::int4;
+  }
+  if (streams || (run.mode != TrainingMode::collective && seed / 3 % 3 == 2)) {
     run.fragments = 2 + static_cast<std::uint32_t>(seed / 9 % 2);
     run.steps = (steps_of_a_trial - 1) * run.fragments + 1;
     run.overlap = std::min(run.overlap, run.period / run.fragments);
@@ -78,11 +82,11 @@ void add_bad_input(TrialPlan& plan, Random& random) {
 
 }  // namespace
 
-TrialPlan TrialPlan::draw(std::uint64_t seed, std::optional<std::size_t> peers) {
+TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
   Random random(seed);
   TrialPlan plan;
-  plan.peers = peers.value_or(draw_peers(random));
-  plan.run = draw_run(random, seed);
+  plan.peers = choice.peers.value_or(draw_peers(random));
+  plan.run = draw_run(random, seed, choice.streams);
   const std::size_t last = plan.peers - 1;
   const double family = random.unit();
   if (family < 0.1) return plan;
@@ -125,6 +129,7 @@ std::string TrialPlan::text() const {
   std::string text = fmt::format("{}, {} peers, overlap {}",
                                  modes[static_cast<std::size_t>(run.mode)], peers, run.overlap);
   if (run.fragments > 1) text += fmt::format(", {} fragments", run.fragments);
+  if (run.codec == Codec::int4) text += ", int4";
   for (const TrainingFault& fault : faults) {
     text += fmt::format("; {} of {} at {:.1f} s", kinds[static_cast<std::size_t>(fault.kind)],
                         fault.peer, seconds(fault.begins));

@@ -31,6 +31,12 @@ struct TrainingFault {
   bool is_active(Duration now) const { return now >= begins && now < begins + lasts; }
 };
 
+// What is given instead of drawn.
+struct TrialChoice {
+  std::optional<std::size_t> peers;  // at least 2
+  bool streams = false;              // outer mode with fragments and int4
+};
+
 struct TrialPlan {
   RunPlan run;  // without the model's lengths
   std::size_t peers = 2;
@@ -39,8 +45,7 @@ struct TrialPlan {
   std::optional<std::size_t> oversleeper;
   bool others_leave = false;
 
-  // Requires: at least 2 peers, if their number is given.
-  static TrialPlan draw(std::uint64_t seed, std::optional<std::size_t> peers = std::nullopt);
+  static TrialPlan draw(std::uint64_t seed, const TrialChoice& choice = {});
 
   bool has(TrainingFault::Kind kind, std::size_t peer) const;
   // When the last fault ends that can keep peers apart. Zero if there is none.

@@ -1,7 +1,8 @@
 // Runs seeded training trials under the training checker. The exit code is 1 if it found anything.
-//   check_training FIRST_SEED COUNT [PEERS]
+//   check_training [--streaming] FIRST_SEED COUNT [PEERS]
 // It prints one line for each seed with findings, and the totals. A count of 1 also shows each step
-// of each peer. Without PEERS, each seed draws 2 to 20.
+// of each peer. Without PEERS, each seed draws 2 to 20. With --streaming, every trial is an
+// outer run with fragments and int4.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -11,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/hash.hpp"
 #include "moshpit/ids.hpp"
@@ -20,16 +22,18 @@
 namespace moshpit::sim {
 namespace {
 
-int check(std::uint64_t first, std::uint64_t count, std::optional<std::size_t> peers) {
+int check(std::uint64_t first, std::uint64_t count, const TrialChoice& choice) {
   std::function<void(const std::string&)> log;
   if (count == 1) log = [](const std::string& line) { fmt::print("{}\n", line); };
   std::map<std::string, std::size_t> failed_seeds;
   std::size_t compared = 0;
+  std::size_t summed = 0;
   Hasher traces;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    const TrialPlan plan = TrialPlan::draw(seed, peers);
+    const TrialPlan plan = TrialPlan::draw(seed, choice);
     const TrainingTrialOutcome outcome = run_training_trial(plan, seed, log);
     compared += outcome.steps_compared;
+    summed += outcome.steps_summed;
     traces.add(outcome.trace);
     std::set<std::string> checks;
     for (const Finding& finding : outcome.findings) {
@@ -40,8 +44,10 @@ int check(std::uint64_t first, std::uint64_t count, std::optional<std::size_t> p
       std::fflush(stdout);
     }
   }
-  fmt::print("{} seeds, replicas compared in {} steps, trace {}, seeds with findings: {}\n", count,
-             compared, RoundId{traces.digest()}.brief(), failed_seeds);
+  fmt::print(
+      "{} seeds, replicas compared in {} steps, rounding errors summed in {}, trace {}, "
+      "seeds with findings: {}\n",
+      count, compared, summed, RoundId{traces.digest()}.brief(), failed_seeds);
   return failed_seeds.empty() && compared > 0 ? 0 : 1;
 }
 
@@ -50,10 +56,13 @@ int check(std::uint64_t first, std::uint64_t count, std::optional<std::size_t> p
 
 int main(int argc, char** argv) {
   moshpit::sim::prefer_large_pages();
-  std::optional<std::size_t> peers;
-  if (argc == 4) peers = std::max<std::size_t>(2, std::stoull(argv[3]));
-  if (argc == 3 || argc == 4)
-    return moshpit::sim::check(std::stoull(argv[1]), std::stoull(argv[2]), peers);
-  fmt::print(stderr, "Usage: check_training FIRST_SEED COUNT [PEERS]\n");
+  std::vector<std::string> words(argv + 1, argv + argc);
+  moshpit::sim::TrialChoice choice;
+  choice.streams = std::erase(words, "--streaming") > 0;
+  if (words.size() == 3) choice.peers = std::max<std::size_t>(2, std::stoull(words[2]));
+  if (words.size() == 2 || words.size() == 3) {
+    return moshpit::sim::check(std::stoull(words[0]), std::stoull(words[1]), choice);
+  }
+  fmt::print(stderr, "Usage: check_training [--streaming] FIRST_SEED COUNT [PEERS]\n");
   return 2;
 }

@@ -1,6 +1,6 @@
 // Runs scenario files, many seeds each, and prints a line a file. Exit code 1 if a judge found
 // anything.
-//   run_scenarios [--seeds N] [--first SEED] FILE...
+//   run_scenarios [--seeds N] [--first SEED] [--codec CODEC] [--fragments N] FILE...
 // A finding comes with the command that shows the conversation of its seed.
 #include <CLI/CLI.hpp>
 #include <cstdio>
@@ -19,6 +19,8 @@ struct Options {
   std::vector<std::string> files;
   std::uint64_t seeds = 100;
   std::uint64_t first = 1;
+  std::string codec;            // empty: the file's
+  std::uint64_t fragments = 0;  // 0: the file's
 };
 
 struct Totals {
@@ -42,7 +44,9 @@ void run_seed(const Scenario& scenario, const std::string& file, std::uint64_t s
     fmt::print("{} seed {}: {}: {}\n", scenario.name, seed, finding.judge, finding.sentence);
   }
   if (!findings.empty()) {
-    fmt::print("  replay: moshpit simulate replay {} --scenario {}\n", seed, file);
+    fmt::print("  replay: moshpit simulate replay {} --scenario {}", seed, file);
+    fmt::print(" (with codec {} and {} fragments in the file)\n", name_of(scenario.codec_of(seed)),
+               scenario.fragments);
   }
   totals.findings += findings.size();
   totals.judged.chunks_judged += outcome.judged.chunks_judged;
@@ -85,12 +89,14 @@ void print(const Scenario& scenario, const Options& options, const Totals& total
 
 // Returns the number of findings.
 std::size_t run_file(const std::string& file, const Options& options) {
-  const auto scenario = Scenario::read(file);
+  auto scenario = Scenario::read(file);
   const auto good = scenario ? scenario->check() : Result<void>(scenario.error());
   if (!good) {
     fmt::print(stderr, "{}\n", good.error().message());
     return 1;
   }
+  if (const auto codec = codec_named(options.codec)) scenario->codecs = {*codec};
+  if (options.fragments > 0) scenario->fragments = options.fragments;
   Totals totals;
   for (std::uint64_t i = 0; i < options.seeds; ++i) {
     run_seed(*scenario, file, options.first + i, totals);
@@ -116,6 +122,10 @@ int main(int argc, char** argv) {
   program.add_option("files", options.files, "Scenario files")->required();
   program.add_option("--seeds", options.seeds, "Seeds a file")->capture_default_str();
   program.add_option("--first", options.first, "The first seed")->capture_default_str();
+  program.add_option("--codec", options.codec, "Use this codec instead of the file's")
+      ->check(CLI::IsMember({"fp32", "fp16", "bf16", "int8", "int4"}));
+  program.add_option("--fragments", options.fragments, "Use so many instead of the file's")
+      ->check(CLI::PositiveNumber);
   CLI11_PARSE(program, argc, argv);
   moshpit::sim::prefer_large_pages();
   return moshpit::sim::run(options);
