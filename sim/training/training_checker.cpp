@@ -152,7 +152,10 @@ void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
   const Visit& first = step.at(0);
   // Each of a grid's two dimensions has a round.
   const double on_a_grid = mixing_error * (1 + 2 * error_of_a_round(plan_.run.codec));
-  const double granted = first.has_one_dimension ? rounding_error : on_a_grid;
+  // After many peers have paused, a step can have one dimension although they need several groups.
+  const bool is_one_group =
+      first.has_one_dimension && survivors().size() <= plan_.run.largest_group;
+  const double granted = is_one_group ? rounding_error : on_a_grid;
   for (const auto& [peer, visit] : step) {
     if (!met_twice(peer) || plan_.has(Fault::broken, peer)) continue;
     const double difference = largest_difference(*visit.shared, *first.shared);
