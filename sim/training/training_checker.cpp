@@ -93,7 +93,16 @@ void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
   if (settled.now < first_absence) counted_before_faults_[peer] = before;
   const double granted = 1.5 * batches_of_a_step() + 0.1 * (before - counted_before_faults_[peer]);
   const double after = ProbeModel::counted(settled.after);
-  if (before - after > granted) {
+  // An outer peer that met nobody can have several periods of work that were never in the model.
+  const auto alone = shared_when_alone_.find(peer);
+  const bool lost_only_local_work = alone != shared_when_alone_.end() && after >= alone->second;
+  if (plan_.run.mode == TrainingMode::outer && fragment_at(plan_.run, report.step) == 0) {
+    shared_when_alone_.erase(peer);
+    if (visit.largest_group <= 1) {
+      shared_when_alone_[peer] = ProbeModel::counted(settled.shared.value());
+    }
+  }
+  if (before - after > granted && !lost_only_local_work) {
     findings_.add("T1", fmt::format("step {} took peer {} back from {:.0f} batches to {:.0f}",
                                     report.step, peer, before, after));
   }

@@ -73,6 +73,7 @@ class TrainingChecker {
   TrialPlan plan_;
   std::map<std::uint64_t, Step> steps_;
   std::map<std::size_t, double> counted_before_faults_;
+  std::map<std::size_t, double> shared_when_alone_;  // the counter, after a step without others
   std::map<std::size_t, std::optional<Parameters>> ends_;
   std::size_t steps_compared_ = 0;
   std::size_t steps_summed_ = 0;
