@@ -2,6 +2,7 @@
 
 import gzip
 import pathlib
+from typing import Optional
 
 import torch
 from torch import Tensor, nn
@@ -10,29 +11,31 @@ CONTEXT = 32
 
 
 class Book:
-    """The last tenth is held out."""
+    """The last tenth is held out. With `size`, only so many bytes are used."""
 
-    def __init__(self, file: pathlib.Path) -> None:
+    def __init__(self, file: pathlib.Path, context: int = CONTEXT,
+                 size: Optional[int] = None) -> None:
+        self._context = context
         data = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
-        alphabet, tokens = torch.tensor(list(data)).unique(return_inverse=True)
+        alphabet, tokens = torch.tensor(list(data[:size])).unique(return_inverse=True)
         self.vocabulary = len(alphabet)
         self._training, self._held_out = tokens.tensor_split([len(tokens) * 9 // 10])
 
     def batch(self, size: int, generator: torch.Generator) -> Tensor:
-        starts = torch.randint(len(self._training) - CONTEXT, (size, 1), generator=generator)
-        windows: Tensor = self._training[starts + torch.arange(CONTEXT + 1)]
+        starts = torch.randint(len(self._training) - self._context, (size, 1), generator=generator)
+        windows: Tensor = self._training[starts + torch.arange(self._context + 1)]
         return windows
 
     @torch.no_grad()
     def validation_loss(self, model: nn.Module) -> float:
-        return float(model(self._held_out.unfold(0, CONTEXT + 1, CONTEXT)))
+        return float(model(self._held_out.unfold(0, self._context + 1, self._context)))
 
 
 class Gpt(nn.Module):
-    def __init__(self, vocabulary: int, width: int, depth: int) -> None:
+    def __init__(self, vocabulary: int, width: int, depth: int, context: int = CONTEXT) -> None:
         super().__init__()
         self.tokens = nn.Embedding(vocabulary, width)
-        self.positions = nn.Embedding(CONTEXT, width)
+        self.positions = nn.Embedding(context, width)
         self.blocks = nn.ModuleList(
             nn.TransformerEncoderLayer(width, 4, 4 * width, 0.0, batch_first=True, norm_first=True)
             for _ in range(depth))
@@ -40,7 +43,7 @@ class Gpt(nn.Module):
 
     def forward(self, windows: Tensor) -> Tensor:
         """Returns the mean loss."""
-        mask = nn.Transformer.generate_square_subsequent_mask(CONTEXT)
+        mask = nn.Transformer.generate_square_subsequent_mask(self.positions.num_embeddings)
         hidden = self.tokens(windows[:, :-1]) + self.positions.weight
         for block in self.blocks:
             hidden = block(hidden, mask, is_causal=True)
