@@ -15,8 +15,12 @@ double bytes_as(Codec codec, double values) {
   return static_cast<double>(encoded_size(codec, static_cast<std::size_t>(values)));
 }
 
-// Parameters and LAMB's two moments.
-double state_bytes(const Fleet& fleet) { return bytes_as(swarm_state_codec, 3 * fleet.parameters); }
+// What a check sends: nothing in a single group, whose replicas are identical. Several groups round
+// differently, so their checks average the parameters and LAMB's two moments.
+double state_bytes(const Fleet& fleet) {
+  if (fleet.peers.size() <= largest_group) return 0;
+  return bytes_as(swarm_state_codec, 3 * fleet.parameters);
+}
 
 // All-reduce sends fp16, as the authors do.
 double change_bytes(const Fleet& fleet) { return bytes_as(swarm_codec, fleet.parameters); }
