@@ -20,11 +20,12 @@ constexpr std::array colours{"#0072b2", "#d55e00", "#009e73", "#cc79a7",
                              "#e69f00", "#56b4e9", "#7f7f7f"};
 
 // The last curves are those that a picture is made for. Those that find all colours taken are
-// dashed.
+// dashed, then dotted.
 std::string stroke_of(std::size_t curve, std::size_t curves) {
   const std::size_t rank = curves - 1 - curve;
+  constexpr std::array dashes{"", " stroke-dasharray=\"6 3\"", " stroke-dasharray=\"2 2\""};
   return fmt::format("stroke=\"{}\" stroke-width=\"1.8\"{}", colours[rank % colours.size()],
-                     rank < colours.size() ? "" : " stroke-dasharray=\"6 3\"");
+                     dashes[rank / colours.size() % dashes.size()]);
 }
 
 struct Range {

@@ -50,6 +50,8 @@ class CostModel {
         return beside_their_rounds(smallest_groups_for(cluster_.devices.size()));
       case Method::moshpit_overlapped:
         return beside_their_rounds(square_for(cluster_.devices.size()));
+      case Method::moshpit_fragments:
+        return beside_their_rounds(smallest_groups_for(cluster_.devices.size()), period_);
     }
     return 0;
   }
@@ -86,9 +88,9 @@ class CostModel {
     return sum;
   }
 
-  double group_round(const Grid& grid) const {
+  double group_round(const Grid& grid, double fragments = 1) const {
     const auto side = static_cast<double>(grid.side());
-    return longest_delay(side) + 2 * (side - 1) / side * vector();
+    return longest_delay(side) + 2 * (side - 1) / side * vector() / fragments;
   }
 
   // Whoever is ready first calls the others, which come when their step under way is done.
@@ -103,9 +105,10 @@ class CostModel {
   }
 
   // They come when a part of their batch is done, and make up to a period beside a round.
-  double beside_their_rounds(const Grid& grid) const {
+  double beside_their_rounds(const Grid& grid, double fragments = 1) const {
     const double last_comes = (step_ - fastest_step_) / parts_of_a_batch / 2;
-    const double cycle = std::max(period_ * fastest_step_, last_comes + group_round(grid));
+    const double cycle =
+        std::max(period_ * fastest_step_, fragments * (last_comes + group_round(grid, fragments)));
     double sum = 0;
     for (std::size_t i = 0; i < cluster_.devices.size(); ++i) {
       sum += std::min(period_ / cycle, 1 / seconds(cluster_.step_time(i)));

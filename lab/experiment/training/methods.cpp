@@ -27,6 +27,8 @@ const std::array<MethodDescription, method_count> methods{{
     {Method::moshpit_small_overlapped, "moshpit-sgd-small-overlap", "Moshpit, small, overlap",
      false, true, true},
     {Method::moshpit_overlapped, "moshpit-sgd-overlap", "Moshpit SGD, overlap", false, true, true},
+    {Method::moshpit_fragments, "moshpit-sgd-fragments", "Moshpit SGD, fragments", false, true,
+     true},
 }};
 
 const MethodDescription& describe(Method method) {
@@ -74,10 +76,12 @@ TrainingResult run_method(Method method, const Cluster& cluster, const TrainingP
       break;
     case Method::moshpit:
     case Method::moshpit_small_overlapped:
-    case Method::moshpit_overlapped: {
-      const bool small = method == Method::moshpit_small_overlapped;
+    case Method::moshpit_overlapped:
+    case Method::moshpit_fragments: {
+      const bool streams = method == Method::moshpit_fragments;
+      const bool small = streams || method == Method::moshpit_small_overlapped;
       const Grid grid = small ? smallest_groups_for(world.size()) : square_for(world.size());
-      MoshpitTraining training(world, grid, method != Method::moshpit);
+      MoshpitTraining training(world, grid, method != Method::moshpit, streams ? plan.period : 1);
       training.run();
       result.tally = training.tally();
       break;

@@ -26,6 +26,7 @@ enum class Method : std::uint8_t {
   moshpit,
   moshpit_small_overlapped,  // in groups as small as the grid allows
   moshpit_overlapped,
+  moshpit_fragments,  // in the smallest groups too: one fragment beside each local step
 };
 
 struct MethodDescription {
@@ -39,7 +40,7 @@ struct MethodDescription {
   bool is_all_reduce = false;  // of all, in every step
 };
 
-constexpr std::size_t method_count = 14;
+constexpr std::size_t method_count = 15;
 extern const std::array<MethodDescription, method_count> methods;
 
 const MethodDescription& describe(Method method);

@@ -32,21 +32,22 @@ double part_of_largest_slice(double chunks, const Grid& grid) {
   return part / std::ceil(part);
 }
 
-sim::NetworkModel network_of(TrainingWorld& world, const Grid& grid) {
+sim::NetworkModel network_of(TrainingWorld& world, const Grid& grid, std::uint32_t fragments) {
   const Cluster& cluster = world.cluster();
   sim::NetworkModel model;
   model.latency_min = cluster.latency_min;
   model.latency_max = cluster.latency_max;
   model.bytes_per_second = cluster.bytes_per_second;
   model.frames_flow = true;
-  const std::size_t elements = world.parameters(0).size();
+  const std::size_t elements = world.parameters(0).size() / fragments;
   const auto chunks = static_cast<double>(ChunkLayout(elements).count());
   const double bytes = static_cast<double>(elements * sizeof(float)) + chunks * frame_overhead;
-  model.bulk_weight = cluster.vector_bytes / bytes * part_of_largest_slice(chunks, grid);
+  model.bulk_weight =
+      cluster.vector_bytes / fragments / bytes * part_of_largest_slice(chunks, grid);
   return model;
 }
 
-RunPlan plan_of(TrainingWorld& world, const Grid& grid, bool overlapped) {
+RunPlan plan_of(TrainingWorld& world, const Grid& grid, bool overlapped, std::uint32_t fragments) {
   RunPlan plan;
   plan.grid = grid;
   plan.rounds = world.plan().rounds;
@@ -54,7 +55,9 @@ RunPlan plan_of(TrainingWorld& world, const Grid& grid, bool overlapped) {
   plan.elements = world.parameters(0).size();
   plan.period = world.plan().period;
   plan.slow_momentum = static_cast<double>(world.plan().slow_momentum);
-  plan.overlap = overlapped ? plan.period : 0;  // as much as SGP, whose push takes a period
+  plan.fragments = fragments;
+  // Until the next averaging step, as SGP, whose push takes a period.
+  plan.overlap = overlapped ? plan.period / fragments : 0;
   return plan;
 }
 
@@ -130,7 +133,7 @@ Grid smallest_groups_for(std::size_t devices) {
 
 void MoshpitTraining::run() {
   std::vector<std::unique_ptr<DeviceStudy>> studies;  // they outlive the world of the trainees
-  sim::World swarm(world_.plan().seed, network_of(world_, grid_));
+  sim::World swarm(world_.plan().seed, network_of(world_, grid_, fragments_));
   const RunId id{Hasher().add(as_bytes("experiment")).add(world_.plan().seed).digest()};
   std::vector<sim::Trainee*> trainees;
   for (std::size_t i = 0; i < world_.size(); ++i) {
@@ -138,7 +141,7 @@ void MoshpitTraining::run() {
     studies.push_back(std::make_unique<DeviceStudy>(swarm, world_, i, tally_));
     sim::TraineeOptions options;
     options.membership = {id, to_bytes("the secret of the run"), false};
-    options.plan = plan_of(world_, grid_, overlapped_);
+    options.plan = plan_of(world_, grid_, overlapped_, fragments_);
     if (i > 0) options.entrance = {swarm.host(0).address()};
     options.place = i;
     trainees.push_back(&host.start<sim::Trainee>(host, std::move(options), *studies[i]));

@@ -28,9 +28,11 @@ struct AveragingTally {
 class MoshpitTraining {
  public:
   // Overlapped, local steps go on beside an averaging step, as many as RunPlan::overlap has;
-  // otherwise they wait for it.
-  MoshpitTraining(TrainingWorld& world, Grid grid, bool overlapped = true)
-      : world_(world), grid_(grid), overlapped_(overlapped) {}
+  // otherwise they wait for it. With fragments, an average replaces those steps.
+  // Requires: at most as many fragments as the period has steps.
+  MoshpitTraining(TrainingWorld& world, Grid grid, bool overlapped = true,
+                  std::uint32_t fragments = 1)
+      : world_(world), grid_(grid), overlapped_(overlapped), fragments_(fragments) {}
 
   void run();
 
@@ -40,6 +42,7 @@ class MoshpitTraining {
   TrainingWorld& world_;
   Grid grid_;
   bool overlapped_;
+  std::uint32_t fragments_;
   AveragingTally tally_;
 };
 

@@ -32,9 +32,11 @@ std::vector<RunChoice> grid_of(const StudyPlan& plan, Method method, const std::
       grid.push_back({method, cluster, 1, rate});
       continue;
     }
+    // A period of one step has no room for fragments.
+    const std::uint32_t stretch = method == Method::moshpit_fragments ? 2 : 1;
     for (const std::uint32_t period : plan.periods) {
       for (const float slow : plan.slow_momenta) {
-        grid.push_back({method, cluster, 1, rate, period, slow});
+        grid.push_back({method, cluster, 1, rate, stretch * period, slow});
       }
     }
   }

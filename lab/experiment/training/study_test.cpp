@@ -69,13 +69,14 @@ TEST(Study, ChoosesForEachMethodByTheSameRule) {
   const Played played = play([](const RunChoice& choice) {
     const bool has_more = describe(choice.method).averages_parameters;
     const bool good =
-        choice.rate == 0.2f && (!has_more || (choice.period == 4 && choice.slow_momentum > 0));
+        choice.rate == 0.2f && (!has_more || (choice.period >= 4 && choice.slow_momentum > 0));
     return result_after(good ? 10 : 20);
   });
   for (const MethodOutcome& method : played.outcome->speeds[0].methods) {
     EXPECT_EQ(method.rate, 0.2f) << describe(method.method).word;
     const bool has_more = describe(method.method).averages_parameters;
-    EXPECT_EQ(method.period, has_more ? 4u : 1u);
+    const std::uint32_t longest = method.method == Method::moshpit_fragments ? 8 : 4;
+    EXPECT_EQ(method.period, has_more ? longest : 1u);
     EXPECT_EQ(method.slow_momentum, has_more ? 0.5f : 0);
     EXPECT_EQ(method.seeds, 3u);
   }
