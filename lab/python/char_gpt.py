@@ -26,6 +26,10 @@ class Book:
         windows: Tensor = self._training[starts + torch.arange(self._context + 1)]
         return windows
 
+    def held_out_sample(self, size: int) -> Tensor:
+        windows = self._held_out.unfold(0, CONTEXT + 1, CONTEXT)
+        return windows[::max(1, len(windows) // size)][:size]
+
     @torch.no_grad()
     def validation_loss(self, model: nn.Module) -> float:
         return float(model(self._held_out.unfold(0, self._context + 1, self._context)))

@@ -1,0 +1,1 @@
+"""Runs moshpit, hivemind and torchft in turns over the same emulated links. See script/compare."""

@@ -1,0 +1,62 @@
+"""Tests the parts of the comparison that need neither namespaces nor third-party packages."""
+
+import tempfile
+import unittest
+from pathlib import Path
+
+from compare import figures, report
+from compare.figures import Mark
+from compare.setting import Failure, Link
+
+
+class LinkTest(unittest.TestCase):
+    def test_four_peers_each_send_one_and_a_half_vectors(self):
+        self.assertAlmostEqual(Link(bytes_per_second=1e6).all_reduce_seconds(2_000_000), 3.0)
+
+    def test_scaling_keeps_the_time_of_a_transfer(self):
+        self.assertAlmostEqual(Link().scaled(100_000).all_reduce_seconds(400_000), 12.0)
+
+
+class FiguresTest(unittest.TestCase):
+    def test_only_what_lies_between_two_marks_counts(self):
+        first, last = Mark(45, 100.0, 5000), Mark(105, 115.0, 6800)
+        self.assertAlmostEqual(figures.computing_share(first, last), 0.8)
+        self.assertAlmostEqual(figures.bytes_per_parameter_and_period(first, last, 1000), 0.9)
+
+    def test_smoothing_flattens_a_dip_and_does_not_shift_a_slope(self):
+        slope = [(float(second), 9.0 - second) for second in range(7)]
+        self.assertEqual(figures.smoothed(slope), slope)
+        self.assertEqual(figures.smoothed(list(enumerate([5, 5, 0, 5, 5])))[2], (2, 4))
+
+    def test_the_first_crossing_is_interpolated(self):
+        curve = [(10, 4.0), (20, 2.0), (30, 3.0), (40, 1.0)]
+        self.assertEqual(figures.seconds_to_reach(curve, 2.5), 17.5)
+        self.assertEqual(figures.seconds_to_reach(curve, 4.0), 10)
+        self.assertIsNone(figures.seconds_to_reach(curve, 0.5))
+
+    def test_layers_are_split_into_equal_fragments(self):
+        self.assertEqual(figures.split_evenly([1, 2, 3, 6], 2), [[3], [2, 1, 0]])
+
+
+class ReportTest(unittest.TestCase):
+    def test_the_worst_run_of_the_same_task_sets_the_target(self):
+        runs = {"fast": {"task": 1, "curve": [(0, 3.02), (10, 1.02)]},
+                "slow": {"task": 1, "curve": [(0, 3.0), (100, 2.0)]},
+                "other": {"task": 2, "curve": [(0, 10.0)]},
+                "broken": {"failure": "crashed"}}
+        results = {"loss": {"kills": runs}}
+        report.add_times_to_loss(results)
+        self.assertIn("| kills | 5 s to 2.020 | 98 s to 2.020 | 0 s to 10.100 | failed |",
+                      report.tables(results))
+
+    def test_a_foreign_file_is_refused(self):
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder) / "results.json"
+            self.assertEqual(report.load(file), {})
+            for text in ("{", "[]", '{"accuracy": 1}'):
+                file.write_text(text)
+                self.assertRaisesRegex(Failure, "--output", report.load, file)
+
+
+if __name__ == "__main__":
+    unittest.main()

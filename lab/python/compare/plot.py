@@ -1,0 +1,53 @@
+"""Draws the share of time computing, the bytes sent and the loss curves in one image."""
+
+from pathlib import Path
+from typing import Any
+
+from matplotlib.figure import Figure
+
+_COLORS = {"moshpit": "#0072b2", "hivemind": "#e69f00", "torchft": "#009e73"}
+_CASE = "50 ms"
+_LOSS_RANGE = 0.5  # above the lowest loss; the steep start says nothing
+
+
+def draw(results: dict[str, Any], file: Path) -> None:
+    figure = Figure(figsize=(11, 3.3), layout="constrained")
+    computing, sent, *losses = figure.subplots(1, 4, width_ratios=[2, 2, 3, 3])
+    headline = _succeeded(results.get("headline", {}).get(_CASE, {}))
+    _bars(computing, "Time spent computing, %", "%.0f",
+          {name: 100 * result["computing"] for name, result in headline.items()})
+    _bars(sent, "Bytes per parameter and period", "%.2f",
+          {name: result["bytes"] for name, result in headline.items()})
+    losses[1].sharey(losses[0])
+    for axes, case in zip(losses, ("no faults", "kills")):
+        _curves(axes, f"Validation loss, {case}", _succeeded(results.get("loss", {}).get(case, {})))
+    for axes in figure.axes:
+        axes.spines[["top", "right"]].set_visible(False)
+    figure.savefig(file, dpi=110)
+
+
+def _succeeded(results: dict[str, Any]) -> dict[str, Any]:
+    return {name: result for name, result in results.items() if "failure" not in result}
+
+
+def _bars(axes: Any, title: str, label: str, values: dict[str, float]) -> None:
+    bars = axes.bar(list(values), list(values.values()), color=[_COLORS[name] for name in values])
+    axes.bar_label(bars, fmt=label)
+    axes.margins(y=0.1)
+    axes.tick_params(axis="x", labelsize=9)
+    axes.set_title(title, fontsize=10)
+
+
+def _curves(axes: Any, title: str, results: dict[str, Any]) -> None:
+    axes.set_title(title, fontsize=10)
+    axes.set_xlabel("seconds (small model, scaled link)")
+    if not results:
+        return
+    for name, result in results.items():
+        axes.plot(*zip(*result["curve"]), color=_COLORS[name], label=name)
+        axes.plot(result["seconds"], result["target"], "o", color=_COLORS[name])
+    axes.axhline(result["target"], color="gray", linestyle=":", label="target")
+    lowest = min(loss for result in results.values() for _, loss in result["curve"])
+    lowest = min(lowest, axes.get_ylim()[0]) if not axes.get_autoscaley_on() else lowest
+    axes.set_ylim(lowest - 0.02, lowest + _LOSS_RANGE)
+    axes.legend(frameon=False, fontsize=9)

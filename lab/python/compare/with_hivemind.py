@@ -1,0 +1,75 @@
+"""hivemind, tuned as the documentation of hivemind.Optimizer advises for slow links."""
+
+import itertools
+import tempfile
+from typing import Any, Callable
+
+import hivemind
+import torch
+from hivemind.compression import (
+    Float16Compression,
+    SizeAdaptiveCompression,
+    Uniform8BitQuantization,
+)
+from torch import Tensor
+
+from compare.setting import FP32_BYTES, PEERS, PERIOD, Failure
+from compare.system import Seat, Training
+
+_MATCHMAKING_SECONDS = 3.0  # the least that it advises; a full group does not wait for it
+# Each call of step() signs and stores a DHT record. At every step, that would overload two cores.
+_STEPS_PER_CALL = 5
+_CODEBOOK_BYTES = 1024  # a tensor with fewer values is smaller in fp16 than in 8 bits
+
+
+def averager(seat: Seat, elements: int) -> Callable[[Tensor], Tensor]:
+    peer = hivemind.DecentralizedAverager(
+        [torch.zeros(elements)], _open_dht(seat), prefix="compare", start=True,
+        min_matchmaking_time=_MATCHMAKING_SECONDS, **_group_options(seat))
+
+    def average(vector: Tensor) -> Tensor:
+        with peer.get_tensors() as (shared,):
+            shared.copy_(vector)
+        if len(group := peer.step()) != PEERS:
+            raise Failure(f"hivemind averaged in a group of {len(group)}.")
+        result: Tensor = shared
+        return result
+
+    return average
+
+
+def stepper(seat: Seat, training: Training) -> Callable[[], object]:
+    fp32_round = seat.link.all_reduce_seconds(FP32_BYTES * training.parameters)
+    inner = training.optimizer_for(training.model.parameters())
+    optimizer = hivemind.Optimizer(
+        dht=_open_dht(seat), run_id="compare", verbose=True, optimizer=inner,
+        batch_size_per_step=_STEPS_PER_CALL, target_batch_size=PEERS * PERIOD,
+        use_local_updates=True, delay_state_averaging=True,
+        state_averaging_compression=SizeAdaptiveCompression(
+            _CODEBOOK_BYTES, less=Float16Compression(), greater_equal=Uniform8BitQuantization()),
+        matchmaking_time=_MATCHMAKING_SECONDS, averaging_timeout=1.5 * fp32_round,
+        next_chunk_timeout=fp32_round / 2, averager_opts=_group_options(seat),
+        # The defaults, 3 s and 10 s, are too long for a period of 6 s.
+        tracker_opts={"min_refresh_period": 1.0, "default_refresh_period": 1.0,
+                      "max_refresh_period": 2.0})
+    if seat.is_replacement:
+        optimizer.load_state_from_peers()
+    turns = itertools.cycle([optimizer] + [inner] * (_STEPS_PER_CALL - 1))
+    return lambda: next(turns).step()
+
+
+def _group_options(seat: Seat) -> dict[str, Any]:
+    return {"target_group_size": PEERS, "bandwidth": seat.link.bytes_per_second * 8 / 1e6,
+            "request_timeout": _MATCHMAKING_SECONDS - 1}  # it must be below the matchmaking time
+
+
+def _open_dht(seat: Seat) -> Any:
+    # A killed peer would leave its sockets in /tmp.
+    hivemind.p2p.P2P._UNIX_SOCKET_PREFIX = f"/unix{tempfile.gettempdir()}/"
+    dht = hivemind.DHT(initial_peers=[seat.contact] if seat.contact else None, start=True,
+                       host_maddrs=[f"/ip4/{seat.address}/tcp/0"], startup_timeout=60,
+                       use_ipfs=False, use_relay=False, use_auto_relay=False, auto_nat=False,
+                       nat_port_map=False)
+    if not seat.contact:
+        seat.announce(str(dht.get_visible_maddrs()[0]))
+    return dht
