@@ -53,7 +53,7 @@ def _parse() -> argparse.Namespace:
     add("--output", type=Path, default=Path("build/comparison"), help="default: %(default)s")
     add("--router", type=Path, required=True, help="the program wide_area_router")
     add("--rounds", type=_at_least(2, int), default=6, help="default: %(default)s")
-    add("--periods", type=_at_least(2, int), default=5, help="of 'headline'; default: %(default)s")
+    add("--periods", type=_at_least(2, int), default=4, help="of 'headline'; default: %(default)s")
     add("--steps", type=_at_least(100, int), default=720, help="of 'loss'; default: %(default)s")
     add("--seed", type=int, default=1, help="of 'loss'; default: %(default)s")
     add("--timeout", type=_at_least(1, float), default=240.0,

@@ -18,10 +18,15 @@ class Mark(NamedTuple):
     step: int
     seconds: float
     bytes_sent: int
+    waited_for_cpu: float = 0.0  # seconds in which the training thread was ready and had no core
 
 
 def computing_share(first: Mark, last: Mark) -> float:
     return (last.step - first.step) * STEP_SECONDS / (last.seconds - first.seconds)
+
+
+def share_waiting_for_cpu(first: Mark, last: Mark) -> float:
+    return (last.waited_for_cpu - first.waited_for_cpu) / (last.seconds - first.seconds)
 
 
 def bytes_per_parameter_and_period(first: Mark, last: Mark, parameters: int) -> float:

@@ -19,7 +19,8 @@ class LinkTest(unittest.TestCase):
 
 class FiguresTest(unittest.TestCase):
     def test_only_what_lies_between_two_marks_counts(self):
-        first, last = Mark(45, 100.0, 5000), Mark(105, 115.0, 6800)
+        first, last = Mark(45, 100.0, 5000, 2.0), Mark(105, 115.0, 6800, 3.5)
+        self.assertAlmostEqual(figures.share_waiting_for_cpu(first, last), 0.1)
         self.assertAlmostEqual(figures.computing_share(first, last), 0.8)
         self.assertAlmostEqual(figures.bytes_per_parameter_and_period(first, last, 1000), 0.9)
 

@@ -15,7 +15,13 @@ import torch
 from torch import Tensor, nn
 from torch.optim import SGD
 
-from compare.figures import Mark, bytes_per_parameter_and_period, computing_share
+from compare.figures import (
+    Mark,
+    bytes_per_parameter_and_period,
+    computing_share,
+    share_waiting_for_cpu,
+)
+from compare.linux import seconds_waited_for_cpu
 from compare.network import bytes_sent
 from compare.processes import Channel, Testbed, cluster
 from compare.setting import PARAMETERS, PEERS, PERIOD, STEP_SECONDS, Failure, Link
@@ -66,6 +72,7 @@ def measure(testbed: Testbed, name: str, link: Link, periods: int) -> dict[str, 
     parameters = _LAYERS * _WIDTH * (_WIDTH + 1)
     return {
         "computing": statistics.mean(computing_share(*span) for span in spans),
+        "waiting_for_cpu": statistics.mean(share_waiting_for_cpu(*span) for span in spans),
         "bytes": statistics.mean(bytes_per_parameter_and_period(*span, parameters)
                                  for span in spans),
         "period_seconds": [after[0].seconds - before[0].seconds
@@ -90,6 +97,6 @@ def _train(periods: int, system: System, seat: Seat, channel: Channel) -> None:
         time.sleep(max(0.0, ends - time.monotonic()))
         step()
         if done in measured:
-            channel.send(Mark(done, time.monotonic(), bytes_sent()))
+            channel.send(Mark(done, time.monotonic(), bytes_sent(), seconds_waited_for_cpu()))
         if done == measured[-1]:
             channel.send(model.shares_of_peers())

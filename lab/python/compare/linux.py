@@ -1,8 +1,9 @@
-"""The system calls for namespaces that Python 3.9 lacks."""
+"""What the comparison needs from Linux, and Python 3.9 lacks."""
 
 import ctypes
 import os
 import signal
+from pathlib import Path
 
 NETWORK, MOUNTS, HOSTNAME = 0x40000000, 0x00020000, 0x04000000  # CLONE_NEW{NET,NS,UTS}
 _SET_PARENT_DEATH_SIGNAL = 1
@@ -22,6 +23,10 @@ def open_own_network() -> int:
 
 def die_with_parent() -> None:
     _call("prctl", _SET_PARENT_DEATH_SIGNAL, signal.SIGKILL.value)
+
+
+def seconds_waited_for_cpu() -> float:
+    return int(Path("/proc/thread-self/schedstat").read_text().split()[1]) / 1e9
 
 
 def _call(name: str, *arguments: int) -> None:

@@ -7,7 +7,7 @@ from matplotlib.figure import Figure
 
 _COLORS = {"moshpit": "#0072b2", "hivemind": "#e69f00", "torchft": "#009e73"}
 _CASE = "50 ms"
-_LOSS_RANGE = 0.5  # above the lowest loss; the steep start says nothing
+_BELOW_TARGET, _ABOVE_TARGET = 0.1, 0.5  # the range of losses; the steep start says nothing
 
 
 def draw(results: dict[str, Any], file: Path) -> None:
@@ -18,7 +18,6 @@ def draw(results: dict[str, Any], file: Path) -> None:
           {name: 100 * result["computing"] for name, result in headline.items()})
     _bars(sent, "Bytes per parameter and period", "%.2f",
           {name: result["bytes"] for name, result in headline.items()})
-    losses[1].sharey(losses[0])
     for axes, case in zip(losses, ("no faults", "kills")):
         _curves(axes, f"Validation loss, {case}", _succeeded(results.get("loss", {}).get(case, {})))
     for axes in figure.axes:
@@ -47,7 +46,5 @@ def _curves(axes: Any, title: str, results: dict[str, Any]) -> None:
         axes.plot(*zip(*result["curve"]), color=_COLORS[name], label=name)
         axes.plot(result["seconds"], result["target"], "o", color=_COLORS[name])
     axes.axhline(result["target"], color="gray", linestyle=":", label="target")
-    lowest = min(loss for result in results.values() for _, loss in result["curve"])
-    lowest = min(lowest, axes.get_ylim()[0]) if not axes.get_autoscaley_on() else lowest
-    axes.set_ylim(lowest - 0.02, lowest + _LOSS_RANGE)
+    axes.set_ylim(result["target"] - _BELOW_TARGET, result["target"] + _ABOVE_TARGET)
     axes.legend(frameon=False, fontsize=9)

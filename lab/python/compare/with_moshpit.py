@@ -5,7 +5,7 @@ import io
 import os
 import re
 import time
-from typing import Any, Callable
+from typing import Callable
 
 import moshpit
 import torch
@@ -46,9 +46,8 @@ def averager(seat: Seat, elements: int) -> Callable[[Tensor], Tensor]:
 
 def stepper(seat: Seat, training: Training) -> Callable[[], object]:
     inner = training.optimizer_for(training.model.parameters())
-    extra: Any = eval(os.environ.get("EXTRA", "{}"))  # TEMPORARY
     with contextlib.redirect_stderr(InviteReader(seat.announce)):
         optimizer = moshpit.Optimizer(training.model, inner, mode="outer", period=PERIOD,
                                       steps=_ENDLESS, batch_size=1, min_peers=PEERS,
-                                      run=seat.contact, listen=f"{seat.address}:0", **extra)
+                                      run=seat.contact, listen=f"{seat.address}:0")
     return optimizer.step

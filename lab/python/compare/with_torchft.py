@@ -7,7 +7,7 @@ from typing import Any, Callable
 import torch
 import torchft
 from torch import Tensor, nn
-from torch.distributed import TCPStore
+from torch.distributed import TCPStore  # type: ignore[attr-defined]
 from torchft.coordination import LighthouseServer
 from torchft.local_sgd import DiLoCo
 
