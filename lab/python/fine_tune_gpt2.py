@@ -128,9 +128,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("text", type=Path, help="a book; it may be gzipped")
-    add("--steps", type=int, default=48, help="of each peer; default: %(default)s")
+    add("--steps", type=int, default=32, help="of each peer; default: %(default)s")
     add("--period", type=int, default=6, help="default: %(default)s")
-    add("--step-seconds", type=float, default=5.0,
+    add("--step-seconds", type=float, default=8.0,
         help="a step is padded to this time, like one with a larger batch; default: %(default)s")
     add("--router", type=Path, default=Path("build/release/bin/wide_area_router"))
     add("--log", type=Path, default=Path("build/fine_tune_gpt2.log"), help="for the peers' output")

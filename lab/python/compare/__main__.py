@@ -23,8 +23,7 @@ from char_gpt import Book
 from compare import headline, plot, report, rounds, time_to_loss
 from compare.network import check_requirements
 from compare.processes import Testbed
-from compare.setting import Failure, Link
-from compare.system import NAMES
+from compare.setting import SYSTEMS, Failure, Link
 
 Measurement = Callable[[Testbed, str], dict[str, Any]]
 
@@ -47,12 +46,12 @@ def _parse() -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--benchmarks", nargs="+", choices=_BENCHMARKS, default=_BENCHMARKS, help="default: all")
-    add("--systems", nargs="+", choices=NAMES, default=NAMES, help="default: all")
+    add("--systems", nargs="+", choices=SYSTEMS, default=SYSTEMS, help="default: all")
     add("--case", help="only this row of the tables, such as 'clean', '50 ms' or 'kills'")
     add("--text", type=Path, help="a text file for the benchmark 'loss'; it may be gzipped")
     add("--output", type=Path, default=Path("build/comparison"), help="default: %(default)s")
     add("--router", type=Path, required=True, help="the program wide_area_router")
-    add("--rounds", type=_at_least(2, int), default=6, help="default: %(default)s")
+    add("--rounds", type=_at_least(2, int), default=5, help="default: %(default)s")
     add("--periods", type=_at_least(2, int), default=4, help="of 'headline'; default: %(default)s")
     add("--steps", type=_at_least(100, int), default=720, help="of 'loss'; default: %(default)s")
     add("--seed", type=int, default=1, help="of 'loss'; default: %(default)s")

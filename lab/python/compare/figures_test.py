@@ -41,13 +41,13 @@ class FiguresTest(unittest.TestCase):
 
 class ReportTest(unittest.TestCase):
     def test_the_worst_run_of_the_same_task_sets_the_target(self):
-        runs = {"fast": {"task": 1, "curve": [(0, 3.02), (10, 1.02)]},
-                "slow": {"task": 1, "curve": [(0, 3.0), (100, 2.0)]},
-                "other": {"task": 2, "curve": [(0, 10.0)]},
-                "broken": {"failure": "crashed"}}
-        results = {"loss": {"kills": runs}}
+        runs = {"moshpit": {"task": 1, "curve": [(0, 3.02), (10, 1.02)]},
+                "hivemind": {"task": 1, "curve": [(0, 3.0), (100, 2.0)]},
+                "torchft": {"task": 2, "curve": [(0, 10.0)]}}
+        results = {"loss": {"kills": runs, "no faults": {"hivemind": {"failure": "crashed"}}}}
         report.add_times_to_loss(results)
-        self.assertIn("| kills | 5 s to 2.020 | 98 s to 2.020 | 0 s to 10.100 | failed |",
+        self.assertIn("| kills | 5 s to 2.020 | 98 s to 2.020 | 0 s to 10.100 |\n"
+                      "| no faults |  | failed |  |",
                       report.tables(results))
 
     def test_a_foreign_file_is_refused(self):

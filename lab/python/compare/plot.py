@@ -5,6 +5,8 @@ from typing import Any
 
 from matplotlib.figure import Figure
 
+from compare.setting import SYSTEMS
+
 _COLORS = {"moshpit": "#0072b2", "hivemind": "#e69f00", "torchft": "#009e73"}
 _CASE = "50 ms"
 _BELOW_TARGET, _ABOVE_TARGET = 0.1, 0.5  # the range of losses; the steep start says nothing
@@ -26,7 +28,8 @@ def draw(results: dict[str, Any], file: Path) -> None:
 
 
 def _succeeded(results: dict[str, Any]) -> dict[str, Any]:
-    return {name: result for name, result in results.items() if "failure" not in result}
+    return {name: results[name] for name in SYSTEMS
+            if name in results and "failure" not in results[name]}
 
 
 def _bars(axes: Any, title: str, label: str, values: dict[str, float]) -> None:

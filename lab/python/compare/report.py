@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from compare.figures import common_target, seconds_to_reach
-from compare.setting import Failure
+from compare.setting import SYSTEMS, Failure
 
 Results = dict[str, dict[str, dict[str, dict[str, Any]]]]  # by benchmark, case and system
 
@@ -42,10 +42,10 @@ def add_times_to_loss(results: Results) -> None:
 def tables(results: Results) -> str:
     lines = []
     for benchmark, cases in results.items():
-        names = list(dict.fromkeys(name for by_system in cases.values() for name in by_system))
-        lines += ["", _TITLES[benchmark], "", _row(["", *names]), _row(["--"] * (1 + len(names)))]
-        lines += [_row([case, *(_cell(benchmark, by_system.get(name, {})) for name in names)])
-                  for case, by_system in cases.items()]
+        lines += ["", _TITLES[benchmark], ""]
+        lines += [_row(["", *SYSTEMS]), _row(["--"] * (1 + len(SYSTEMS)))]
+        lines += [_row([case, *(_cell(benchmark, by_system.get(name, {})) for name in SYSTEMS)])
+                  for case, by_system in sorted(cases.items())]
     return "\n".join(lines)
 
 

@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+SYSTEMS = ("moshpit", "hivemind", "torchft")
 PEERS = 4
 PERIOD = 30  # local steps between two averages of the same parameter
 STEP_SECONDS = 0.2

@@ -11,7 +11,6 @@ from torch import Tensor, nn
 from compare.processes import Channel, Cluster, PeerProcess
 from compare.setting import PEERS, Link
 
-NAMES = ("moshpit", "hivemind", "torchft")
 _JOIN_EVERY = 1.5  # seconds; hivemind peers that join at the same moment fail to dial each other
 
 
