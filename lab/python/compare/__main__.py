@@ -4,7 +4,7 @@ rounds    the time of an all-reduce of 16 MiB at 100 Mbit/s and 50 ms, with and 
 headline  the share of time computing and the bytes sent, for 25M parameters at 100 Mbit/s
 loss      the time to the same validation loss on --text, with and without kills
 
-Results are added to OUTPUT/results.json, and drawn in OUTPUT/comparison.png.
+Results are added to OUTPUT/results.json, and those of 'loss' are drawn in OUTPUT/comparison.png.
 """
 
 import argparse
@@ -98,7 +98,8 @@ def _run(options: argparse.Namespace) -> bool:
             results.setdefault(benchmark, {}).setdefault(case, {})[name] = result
             report.add_times_to_loss(results)
             file.write_text(json.dumps(results, indent=1))
-    plot.draw(results, options.output / "comparison.png")
+    if "loss" in results:
+        plot.draw(results, options.output / "comparison.png")
     print(report.tables(results))
     return has_passed
 

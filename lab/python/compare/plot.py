@@ -1,4 +1,4 @@
-"""Draws the share of time computing, the bytes sent and the loss curves in one image."""
+"""Draws the benchmark 'loss': the share of time computing, the bytes sent and the curves."""
 
 from pathlib import Path
 from typing import Any
@@ -8,20 +8,20 @@ from matplotlib.figure import Figure
 from compare.setting import SYSTEMS
 
 _COLORS = {"moshpit": "#0072b2", "hivemind": "#e69f00", "torchft": "#009e73"}
-_CASE = "50 ms"
 _BELOW_TARGET, _ABOVE_TARGET = 0.1, 0.5  # the range of losses; the steep start says nothing
 
 
 def draw(results: dict[str, Any], file: Path) -> None:
     figure = Figure(figsize=(11, 3.3), layout="constrained")
     computing, sent, *losses = figure.subplots(1, 4, width_ratios=[2, 2, 3, 3])
-    headline = _succeeded(results.get("headline", {}).get(_CASE, {}))
+    cases = {case: _succeeded(results["loss"].get(case, {})) for case in ("no faults", "kills")}
+    faultless = cases["no faults"]
     _bars(computing, "Time spent computing, %", "%.0f",
-          {name: 100 * result["computing"] for name, result in headline.items()})
+          {name: 100 * result["computing"] for name, result in faultless.items()})
     _bars(sent, "Bytes per parameter and period", "%.2f",
-          {name: result["bytes"] for name, result in headline.items()})
-    for axes, case in zip(losses, ("no faults", "kills")):
-        _curves(axes, f"Validation loss, {case}", _succeeded(results.get("loss", {}).get(case, {})))
+          {name: result["bytes"] for name, result in faultless.items()})
+    _curves(losses[0], "Validation loss, no faults", faultless)
+    _curves(losses[1], "Validation loss, a kill every minute", cases["kills"])
     for axes in figure.axes:
         axes.spines[["top", "right"]].set_visible(False)
     figure.savefig(file, dpi=110)
@@ -42,7 +42,7 @@ def _bars(axes: Any, title: str, label: str, values: dict[str, float]) -> None:
 
 def _curves(axes: Any, title: str, results: dict[str, Any]) -> None:
     axes.set_title(title, fontsize=10)
-    axes.set_xlabel("seconds (small model, scaled link)")
+    axes.set_xlabel("seconds")
     if not results:
         return
     for name, result in results.items():
