@@ -3,7 +3,7 @@
 
 It prints each peer's held-out loss and peak memory, and how long the third took to catch up. It
 fails unless the third trains, the loss falls, and all end with the same model. It needs root,
-Transformers, and 12 GB of memory.
+Transformers, and up to 8 GB of memory for each peer.
 """
 
 import argparse

@@ -107,7 +107,8 @@ class Cluster:
         try:
             message = peer.channel.recv()
         except (EOFError, ConnectionError):
-            raise Failure(f"A peer has crashed. See {self._testbed.log}.") from None
+            raise Failure("A peer has crashed, or the system has killed it for lack of memory. "
+                          f"See {self._testbed.log} and dmesg.") from None
         if isinstance(message, Failure):
             raise message
         return message
