@@ -39,7 +39,7 @@ std::optional<double> slow_line(const Network& network) {
 // Makes a round the one that hears, for as long as the coroutine lives that runs it.
 class AllReduce::Running {
  public:
-  Running(AllReduce& all_reduce, Round& round) : all_reduce_(all_reduce) {
+  Running(AllReduce& all_reduce, Round& round) : all_reduce_(all_reduce), id_(round.id()) {
     MOSHPIT_ASSERT(all_reduce_.current_ == nullptr);
     all_reduce_.current_ = &round;
   }
@@ -47,13 +47,14 @@ class AllReduce::Running {
   Running& operator=(const Running&) = delete;
   ~Running() {
     auto& finished = all_reduce_.finished_;
-    finished.push_back(all_reduce_.current_->id());
+    finished.push_back(id_);
     if (finished.size() > remembered_rounds) finished.pop_front();
     all_reduce_.current_ = nullptr;
   }
 
  private:
   AllReduce& all_reduce_;
+  RoundId id_;  // a confirmed round is destroyed before this
 };
 
 AllReduce::AllReduce(Network& network, double weight_limit, Codec codec)
