@@ -61,8 +61,9 @@ double TrainingChecker::batches_of_a_step() const {
   return static_cast<double>(plan_.peers * plan_.run.period);
 }
 
-void TrainingChecker::step_began(std::size_t peer, const Parameters& before,
+void TrainingChecker::step_began(std::size_t peer, Duration now, const Parameters& before,
                                  const Parameters& after) {
+  began_[peer] = now;
   const double lost = ProbeModel::counted(before) - ProbeModel::counted(after);
   if (is_healthy(peer) && lost > 0.5) {
     findings_.add("T5", fmt::format("peer {} threw away {:.0f} good batches", peer, lost));
@@ -71,7 +72,7 @@ void TrainingChecker::step_began(std::size_t peer, const Parameters& before,
 
 void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
                                    const Settled& settled) {
-  Visit visit{settled.now - report.duration, 0, true, settled.shared};
+  Visit visit{began_[peer], 0, true, settled.shared};
   for (const RoundReport& round : report.rounds) {
     visit.largest_group = std::max(visit.largest_group, round.view.count());
     visit.has_one_dimension = round.grid.dimensions() == 1;

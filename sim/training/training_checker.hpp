@@ -31,7 +31,8 @@ class TrainingChecker {
   explicit TrainingChecker(TrialPlan plan) : plan_(std::move(plan)) {}
 
   // `before` are the peer's parameters after its latest batch or step.
-  void step_began(std::size_t peer, const Parameters& before, const Parameters& after);
+  void step_began(std::size_t peer, Duration now, const Parameters& before,
+                  const Parameters& after);
   // `shared` are the parameters without the local work that followed the step, where that is known.
   // Those of other fragments than the step's are zero.
   struct Settled {
@@ -72,6 +73,7 @@ class TrainingChecker {
 
   TrialPlan plan_;
   std::map<std::uint64_t, Step> steps_;
+  std::map<std::size_t, Duration> began_;  // each peer's latest step, which it may apply much later
   std::map<std::size_t, double> counted_before_faults_;
   std::map<std::size_t, double> shared_when_alone_;  // the counter, after a step without others
   std::map<std::size_t, std::optional<Parameters>> ends_;

@@ -112,7 +112,7 @@ void Device::spoil_batch() {
 }
 
 void Device::handed_over(const StepRequest&) {
-  trial_.checker.step_began(index_, latest_, model_.parameters());
+  trial_.checker.step_began(index_, trial_.now(), latest_, model_.parameters());
 }
 
 void Device::settled(const StepReport& report, Duration) {
