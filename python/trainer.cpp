@@ -44,6 +44,7 @@ class PythonModel {
     trained.store = [this](std::span<const float> part) { copy("store", part); };
     trained.fetches_ranges =
         py::hasattr(model_, "fetch_range") && py::hasattr(model_, "store_range");
+    trained.has_failed = [this] { return failure_ != nullptr; };
     trained.gradients_are_finite = [this] { return call("gradients_are_finite"); };
     if (PyCallable_Check(py::getattr(model_, "optimizer_settings", py::none()).ptr()) != 0) {
       trained.optimizer_settings = [this] {
@@ -269,7 +270,10 @@ std::vector<StepReport> after_batch(PythonTrainer& self, double samples,
 
 // Unless it is told which grid to take, the run follows the number of its peers.
 RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields) {
-  if (py::hasattr(model, "_for_new_run")) model = model.attr("_for_new_run")(mode);
+  if (py::hasattr(model, "_for_new_run")) {
+    const bool has_fragments = with_plan_fields(RunPlan(), fields).fragments > 1;
+    model = model.attr("_for_new_run")(mode, has_fragments);
+  }
   RunPlan plan = plan_for(PythonModel(std::move(model)).trained(), mode);
   if (!fields.contains("grid")) plan.largest_group = usual_largest_group;
   plan = with_plan_fields(std::move(plan), fields);
@@ -280,6 +284,11 @@ RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields)
 Result<std::string> save(const std::filesystem::path& folder, const Checkpoint& checkpoint,
                          std::size_t keep) {
   return save_checkpoint(folder.string(), checkpoint, keep);
+}
+
+Result<std::string> save_from(const std::filesystem::path& folder, PythonTrainer& trainer,
+                              std::size_t keep) {
+  return trainer.work([&] { return trainer.trainer().save_checkpoint(folder.string(), keep); });
 }
 
 Checkpoint load_newest(const std::filesystem::path& folder) {
@@ -382,6 +391,8 @@ over, delete the trainer and the peer instead.)")
             return self.work([&] { return self.trainer().checkpoint(); });
           },
           "Returns this peer's copy of the run's state, for save_checkpoint().")
+      .def("checkpoint_step", reading(&Trainer::checkpoint_step),
+           "Returns the global step that a checkpoint would have now.")
       .def(
           "has_state", reading(&Trainer::has_state),
           "Returns whether this peer has the run's state. False until a late peer has received it.")
@@ -395,6 +406,9 @@ over, delete the trainer and the peer instead.)")
            "Returns the number of batches that this peer has processed.")
       .def("dropped", reading(&Trainer::dropped),
            "Returns how often gradients or parameters were dropped for NaN or infinite values.");
+  module.def("save_checkpoint", &save_from, py::arg("folder"), py::arg("checkpoint"),
+             py::arg("keep") = 2,
+             "Given a Trainer, saves its checkpoint without copying the state into memory first.");
 }
 
 }  // namespace moshpit

@@ -21,12 +21,6 @@ constexpr const char* pieces = ".pieces";
 // time at most.
 constexpr int trained_between = 20;
 
-// Unless the trainer has made that note.
-void add_note(Checkpoint& checkpoint, const std::string& name, const std::string& value) {
-  const auto has_name = [&name](const auto& note) { return note.first == name; };
-  if (std::ranges::none_of(checkpoint.notes, has_name)) checkpoint.notes.emplace_back(name, value);
-}
-
 std::string settings_without_rate(const RunPlan& plan) {
   auto settings = run_settings_from(plan.settings);
   if (!settings) return plan.settings;
@@ -103,9 +97,8 @@ bool save_parameters(const std::string& file, const Checkpoint& checkpoint, Lear
   return is_pipe || save_vocabulary(file + pieces, learner);
 }
 
-Result<std::string> keep_checkpoint(const TrainingOptions& options, const Checkpoint& checkpoint,
+Result<std::string> keep_vocabulary(const TrainingOptions& options, Result<std::string> file,
                                     const Learner& learner) {
-  auto file = save_checkpoint(options.checkpoints, checkpoint, options.keep);
   const std::string beside = pieces_in(options.checkpoints);
   if (!file || save_vocabulary(beside, learner)) return file;
   return Error(ErrorCode::io,
@@ -149,14 +142,13 @@ bool TrainingFiles::checkpoint_is_due() const {
 Result<std::string> TrainingFiles::write_checkpoint(std::optional<double> loss) {
   is_outdated_ = false;
   const auto began = Clock::now();
-  Checkpoint checkpoint = trainer_.checkpoint();
-  const std::size_t parameters = learner_.trained(checkpoint.plan.mode).parameters.size();
-  add_note(checkpoint, parameters_note, std::to_string(parameters));
-  if (loss) add_note(checkpoint, loss_note, fmt::format("{}", *loss));
-  auto file = keep_checkpoint(options_, checkpoint, learner_);
+  decltype(Checkpoint::notes) notes;
+  if (loss) notes.emplace_back(loss_note, fmt::format("{}", *loss));
+  auto file = keep_vocabulary(
+      options_, trainer_.save_checkpoint(options_.checkpoints, options_.keep, notes), learner_);
   const auto now = Clock::now();
   next_checkpoint_ = now + pause_between_checkpoints(options_, now - began);
-  if (file) step_kept_ = checkpoint.step;
+  if (file) step_kept_ = trainer_.checkpoint_step();
   return file;
 }
 

@@ -24,8 +24,9 @@ std::string unfinished(const std::string& file);
 // unfinished, and it is removed. The pieces of words of a language model are in FILE.pieces then.
 bool save_parameters(const std::string& file, const Checkpoint& checkpoint, Learner& learner);
 
-// Writes the checkpoint as the options say, and beside it the pieces of words of a language model.
-Result<std::string> keep_checkpoint(const TrainingOptions& options, const Checkpoint& checkpoint,
+// Writes a language model's tokenizer beside the checkpoint `file`, if that was saved. Returns
+// `file`, or the error.
+Result<std::string> keep_vocabulary(const TrainingOptions& options, Result<std::string> file,
                                     const Learner& learner);
 
 // From the end of a checkpoint that took so long to the next one.

@@ -31,13 +31,16 @@ TEST(TrainingFiles, PiecesThatAreThereAreNotWrittenAgain) {
   Checkpoint checkpoint;
   checkpoint.plan.elements = 1;
   const fs::path pieces = pieces_in(options.checkpoints);
-  ASSERT_TRUE(keep_checkpoint(options, checkpoint, WithPieces()));
+  ASSERT_TRUE(
+      keep_vocabulary(options, save_checkpoint(options.checkpoints, checkpoint, 2), WithPieces()));
   fs::create_hard_link(pieces, pieces.string() + ".same");
   checkpoint.step = 1;
-  ASSERT_TRUE(keep_checkpoint(options, checkpoint, WithPieces()));
+  ASSERT_TRUE(
+      keep_vocabulary(options, save_checkpoint(options.checkpoints, checkpoint, 2), WithPieces()));
   EXPECT_TRUE(fs::equivalent(pieces, pieces.string() + ".same"));
   std::ofstream(pieces) << "a b";
-  ASSERT_TRUE(keep_checkpoint(options, checkpoint, WithPieces()));
+  ASSERT_TRUE(
+      keep_vocabulary(options, save_checkpoint(options.checkpoints, checkpoint, 2), WithPieces()));
   EXPECT_EQ(fs::file_size(pieces), 5u);
   fs::remove_all(options.checkpoints);
 }

@@ -60,8 +60,12 @@ struct TrainedModel {
   // change. Otherwise a Trainer refuses int8 for a state with any statistics.
   bool guards_statistics = false;
   // Whether fetch and store also take any subspan of `parameters` and `optimizer_state`. A run with
-  // fragments then copies one fragment at a time. store() follows a fetch() of the same subspan.
+  // fragments then copies one fragment at a time. store() follows a fetch() of the same subspan,
+  // and such a fetch() may free the memory behind the rest of the span.
   bool fetches_ranges = false;
+  // Whether a callback has failed during the Trainer's current call, so that the spans may not hold
+  // the model's values. The Trainer then neither averages, offers nor saves them.
+  std::function<bool()> has_failed = [] { return false; };
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local

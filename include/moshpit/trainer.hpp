@@ -27,10 +27,12 @@
 // One thread: the caller's training thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "moshpit/checkpoint.hpp"
@@ -73,6 +75,14 @@ class Trainer {
   // that is over came to agree are not counted. It keeps the local steps since the last averaging
   // step, so a resumed run continues within the period; wait_for_step() first makes that exact.
   Checkpoint checkpoint() const;
+
+  // As moshpit::save_checkpoint(folder, checkpoint(), keep), but streams the state into the file
+  // instead of copying it. `notes` are added, unless the checkpoint has notes of those names.
+  Result<std::string> save_checkpoint(
+      const std::string& folder, std::size_t keep,
+      const std::vector<std::pair<std::string, std::string>>& notes = {}) const;
+  // Checkpoint::step of a checkpoint that is taken now.
+  std::uint64_t checkpoint_step() const;
 
   Trainer(Trainer&&) noexcept;
   Trainer& operator=(Trainer&&) noexcept;
@@ -128,8 +138,8 @@ class Trainer {
   std::uint64_t dropped() const;
 
   // What the user should know and has not been told yet: a peer whose updates are left out, dropped
-  // work, optimizer settings that differ. Show them, for example after each batch. A lasting cause
-  // is reported ever less often.
+  // work, optimizer settings that differ, much waiting. Show them, for example after each batch. A
+  // lasting cause is reported ever less often.
   std::vector<std::string> take_warnings();
 
  private:

@@ -66,6 +66,7 @@ class Values {
  private:
   friend class SharedBytes;  // the library's, for parts of it on their way to others
   friend class SharedDraft;  // and for what it is made from
+  friend class SpillFile;    // and for those that lie in a file
   using Memory = std::shared_ptr<const float[]>;
 
   Values(Memory memory, std::size_t size) : memory_(std::move(memory)), size_(size) {}

@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Optional
 
 from moshpit import Error, folder_files
-from moshpit._moshpit import Checkpoint, load_newest_checkpoint, save_checkpoint
+from moshpit._moshpit import Checkpoint, Trainer, load_newest_checkpoint, save_checkpoint
+from moshpit.deferred_signals import deferred_signals
 from moshpit.folder_peers import MISSED_HEARTBEATS, Registry
 
 _log = logging.getLogger("moshpit")
@@ -62,7 +63,7 @@ class Checkpoints:
                 log_at = math.inf
             time.sleep(min(self._pause, 0.2))
 
-    def save(self, checkpoint: Checkpoint, run: str, *, wait: bool, final: bool = False) -> None:
+    def save(self, trainer: Trainer, run: str, *, wait: bool, final: bool = False) -> None:
         """Saves unless the folder has a later state. A failure is a warning.
 
         With `wait` there is no later chance, so it waits for other saves and retries.
@@ -71,7 +72,7 @@ class Checkpoints:
             try:
                 with self.locked(wait=wait) as is_held:
                     if is_held and not self._registry.is_replaced(run):
-                        self._save_if_newer(checkpoint, final=final)
+                        self._save_if_newer(trainer, final=final)
             except (Error, OSError) as error:
                 if attempts_left and (isinstance(error, OSError) or error.code == "io"):
                     time.sleep(self._pause)
@@ -79,15 +80,17 @@ class Checkpoints:
                 warnings.warn(f"Cannot save a checkpoint in {self._folder}: {error}", stacklevel=3)
             return
 
-    def _save_if_newer(self, checkpoint: Checkpoint, *, final: bool) -> None:
+    def _save_if_newer(self, trainer: Trainer, *, final: bool) -> None:
+        own = trainer.checkpoint_step()
         newest = max((step for step, written in self.listed().items()
                       if self._passed_over.get(step) != written), default=-1)
-        if newest > checkpoint.step or (newest == checkpoint.step and self._is_final(newest)):
+        if newest > own or (newest == own and self._is_final(newest)):
             return
-        file = save_checkpoint(self._folder, checkpoint)
-        folder_files.share_with_group(self._folder / name_of(checkpoint.step))
+        with deferred_signals():
+            file = save_checkpoint(self._folder, trainer)
+        folder_files.share_with_group(self._folder / name_of(own))
         _log.info("Saved the checkpoint %s.", file)
-        folder_files.replace(self._latest, f"{checkpoint.step}{' final' if final else ''}\n")
+        folder_files.replace(self._latest, f"{own}{' final' if final else ''}\n")
 
     def _is_final(self, step: int) -> bool:
         return folder_files.read(self._latest) == f"{step} final\n"

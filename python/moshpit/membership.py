@@ -76,7 +76,7 @@ class Membership:
         assert self._monitor is not None
         if self.steps_done() < self._settings.steps and not self.trainer.finished():
             return
-        self._monitor.waits_since = time.monotonic()
+        self._monitor.is_finishing, self._monitor.waits_since = True, time.monotonic()
         while not self.trainer.finished():
             self._note(self.trainer.end_period())
         self._monitor.look_up_members()

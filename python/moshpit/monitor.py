@@ -22,6 +22,7 @@ class Monitor:
         self.failed_rounds = 0
         self.waits_since: Optional[float] = time.monotonic()  # set while inside the Trainer
         self.is_starting = True
+        self.is_finishing = False
         self._peer = weakref.ref(peer)  # a script that drops its optimizer leaves the run
         self._id = peer.id
         self._min_peers = peer.plan.min_peers
@@ -133,9 +134,11 @@ class Monitor:
                             self._min_peers)
         elif seconds >= _QUIET and self._is_due("wait", _REPEAT):
             if self.is_starting:
-                reason = "the run's model to reach all peers that start now"
+                reason = ("the run's model" if snapshot.step > 0 else
+                          "the run's model to reach all peers that start now")
             elif snapshot.waiting_for.startswith("training locally"):  # no round is in progress
-                reason = "the other peers to reach the end of the run"
+                reason = ("the other peers to reach the end of the run" if self.is_finishing else
+                          "this machine to step its optimizer and copy the model")
             else:
                 reason = f"an averaging step ({snapshot.waiting_for})"
             logger.info("Waiting for %s, %.0f s so far.", reason, seconds)

@@ -82,7 +82,8 @@ class Optimizer(Optimizers):
         timeout: Seconds without progress after which the download of the model is given up.
         average_moments, also_average: As for TorchModel.
         **options: Any field of RunPlan (mode, min_peers, period, codec, target_batch, ...) and any
-            option of Peer.start_run() (listen, advertise, bandwidth, ...).
+            option of Peer.start_run() (listen, advertise, bandwidth, ...). With mode="outer", the
+            defaults of fragments, codec and outer_momentum are those for slow links.
 
     Attributes:
         seed: A random seed that differs between peers and between ranks, for the data.

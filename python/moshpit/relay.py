@@ -41,8 +41,8 @@ class Relay:
     def store_range(self, part: str, begin: int, end: int) -> None:
         self._call("store_range", part, begin, end)
 
-    def _for_new_run(self, mode: str) -> Any:
-        return self._call("_for_new_run", mode)
+    def _for_new_run(self, mode: str, has_fragments: bool) -> Any:
+        return self._call("_for_new_run", mode, has_fragments)
 
     def _fit_to_run(self, plan: RunPlan) -> None:
         fields = {name: getattr(plan, name) for name, member in vars(RunPlan).items()

@@ -14,6 +14,13 @@ RunArgument = Union[str, "os.PathLike[str]", None]
 _INVITE = re.compile(r"moshpit\d+:")
 _ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
 
+_STEPS_PER_FRAGMENT = 5  # enough to hide the latency of a round and to let slow peers keep up
+_SMALL_FRAGMENT = 2**24  # parameters; the copies of larger ones cost much memory
+_ENOUGH_FRAGMENTS = 16  # the copies of a fragment are then small beside the run's state
+_LARGEST_FRAGMENT = 2**31  # parameters; half of what a round can average
+_TYPICAL_PERIOD = 30  # local steps, where the period is a time
+_PERIOD_OF_DILOCO = 500  # its momentum of 0.9 is too much for short periods
+
 
 class RunSettings:
     def __init__(self, run: RunArgument, steps: object, keywords: dict[str, Any]) -> None:
@@ -31,7 +38,10 @@ class RunSettings:
 
     def new_plan(self, model: Any) -> RunPlan:
         fields = dict(self._fields)
-        plan = plan_for(model, fields.pop("mode", "moshpit-sgd"), **fields)
+        mode = fields.pop("mode", "moshpit-sgd")
+        if mode == "outer":
+            fields = {**_outer_defaults(self._given, model.parameters.size), **fields}
+        plan = plan_for(model, mode, **fields)
         plan.steps = steps_for(plan, self.steps)
         return plan
 
@@ -55,6 +65,15 @@ class RunSettings:
     def _how_to_agree(self) -> str:
         new_run = "use a new folder" if self.folder else "leave out the invite"
         return f"use the same arguments on all machines, or {new_run} to start another run."
+
+
+def _outer_defaults(given: RunPlan, parameters: int) -> dict[str, Any]:
+    """Streaming DiLoCo in 4 bits, which trains as well as blocking DiLoCo in fp32."""
+    period = _TYPICAL_PERIOD if given.period_time else given.period
+    wanted = max(period // _STEPS_PER_FRAGMENT, math.ceil(parameters / _SMALL_FRAGMENT))
+    fragments = max(min(wanted, _ENOUGH_FRAGMENTS), math.ceil(parameters / _LARGEST_FRAGMENT))
+    return {"fragments": max(1, min(fragments, given.period, parameters)), "codec": "int4",
+            "outer_momentum": 0.9 if period >= _PERIOD_OF_DILOCO else 0.6}
 
 
 def steps_per_period(plan: RunPlan) -> int:

@@ -93,14 +93,14 @@ class SharedFolder:
         if peer is None or peer.has_left() or not trainer.has_state():
             return
         if self._is_its_turn(peer):
-            self._checkpoints.save(trainer.checkpoint(), peer.run, wait=False)
+            self._checkpoints.save(trainer, peer.run, wait=False)
         self._kept_at = time.monotonic()  # a slow save must not use up the next interval
 
     def finish(self, trainer: Trainer) -> None:
         """Calls trainer.finish() and makes sure that the final state is saved in the folder."""
         trainer.finish()
         run = self._presence.run if self._presence else ""
-        self._checkpoints.save(trainer.checkpoint(), run, wait=True, final=True)
+        self._checkpoints.save(trainer, run, wait=True, final=True)
 
     def final_checkpoint(self) -> Optional[Checkpoint]:
         """Returns the run's final state, for a peer whose finish() came too late; or None."""
@@ -117,11 +117,10 @@ class SharedFolder:
         if presence is None:
             return
         try:
-            checkpoint = trainer.checkpoint() if trainer and trainer.has_state() else None
             presence.leave_run()  # first, so that the other peers do not wait during the save
-            if checkpoint is not None:
+            if trainer and trainer.has_state():
                 presence.record_leaving()
-                self._checkpoints.save(checkpoint, presence.run, wait=True)
+                self._checkpoints.save(trainer, presence.run, wait=True)
         finally:
             presence.record_exit()
 

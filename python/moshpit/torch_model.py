@@ -8,6 +8,7 @@ from typing import Callable, Optional, Union
 
 import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import Tensor
 from torch.optim import Optimizer
 
@@ -55,7 +56,8 @@ class TorchModel(TrainedModel):
 
     With average_moments=False the optimizer state stays local. Then any optimizer works, and Adam
     sends a third of the bytes. Collective mode does not allow this. Outer mode never sends the
-    optimizer state, so there the option only lets peers use different optimizers.
+    optimizer state, so there the option only lets peers use different optimizers. With fragments,
+    moshpit-sgd mode sends only the state of SGD.
 
     Frozen parameters are not sent, so fine-tuning with LoRA averages only the adapters. Freeze
     parameters before you create this object. A peer whose frozen weights differ from the run's is
@@ -76,7 +78,6 @@ class TorchModel(TrainedModel):
             _refuse_replicas()
         self.module = module
         self.optimizer = as_one(optimizer)
-        self._average_moments = average_moments
         self._trainer: Callable[[], Optional[Trainer]] = lambda: None  # see step_by()
         self._samples = 0.0
         trained = {name: one for name, one in parameters_of(module).items() if one.requires_grad}
@@ -91,18 +92,29 @@ class TorchModel(TrainedModel):
         if not set(module.parameters()).issuperset(self._wrapped.parameters()):
             raise Error("invalid_argument", "The optimizer has parameters that do not belong to "
                                             "this module: create it from module.parameters().")
-        is_sgd = all(isinstance(one, torch.optim.SGD) for one in members_of(self._wrapped.inner))
-        self.divides_by_state = average_moments and not is_sgd
-        if not average_moments:
-            self.own_memory = np.ones(1, np.float32)  # is zero when the optimizer is to forget
+        self._may_average_moments = average_moments
+        self._choose_moments(in_fragments=False)
         # The order of a plan without a layout. A Trainer rearranges the vectors for its run.
         self._entries = self._survey()
         self._vectors: dict[str, Vector] = {}
         self._range: Optional[range] = None  # of the part that is being fetched or stored
         self._has_freed = False  # a fetch has replaced tensors by views
+        self._has_freed_gradients = False  # see _free_gradients()
         self._frozen_of_run = 0
         self._watch = FrozenWatch({})
         self._arrange("", self._entries, PositionalBuffers(module))
+
+    @property
+    def gradients(self) -> NDArray[np.float32]:
+        if self._has_freed_gradients and not self._spans_ranks:
+            for name, one in self._parameters().items():
+                self._fetch_gradient(one.grad, self._vectors["gradients"].views[name])
+            self._has_freed_gradients = False
+        return self._gradients
+
+    @gradients.setter
+    def gradients(self, array: NDArray[np.float32]) -> None:
+        self._gradients = array
 
     @property
     def frozen(self) -> int:
@@ -128,6 +140,14 @@ class TorchModel(TrainedModel):
             if not parameter.requires_grad:
                 parameter.grad = None  # with one, if only of zeros, it would decay
         self._wrapped.step(trained)
+        self._free_gradients()
+
+    def _free_gradients(self) -> None:
+        """Their flat copy is used right after it is written. Then a step needs the memory."""
+        if self._vectors["gradients"].copies:
+            self._has_freed_gradients = True
+            self._vectors["gradients"].release_all_but(())
+            return_freed_memory()
 
     def optimizer_settings(self) -> str:
         """Returns the learning rate and the other hyperparameters of the optimizer as text."""
@@ -168,14 +188,23 @@ class TorchModel(TrainedModel):
         if part in ("statistics", "attachments"):
             self._buffers.fetch(part)
         elif part == "gradients":
+            self._has_freed_gradients = False
             self._wrapped.check_whole_gradients()
             self._buffers.check()
             for name, parameter in self._parameters().items():
                 gradient = parameter.grad if parameter.requires_grad else None
                 self._fetch_gradient(gradient, self._vectors[part].views[name])
+                self._vectors[part].copies.add(name)
         elif part != "own_memory":
-            for name, tensor in self._tensors_in_range(part).items():
-                self._fetch_tensor(part, tensor, self._vectors[part].views[name])
+            self._free_gradients()
+            vector, tensors = self._vectors[part], self._tensors_in_range(part)
+            vector.release_all_but(tensors)
+            for name, tensor in tensors.items():
+                self._fetch_tensor(part, tensor, vector.views[name])
+                if self._spans_ranks or tensor.data_ptr() != vector.views[name].data_ptr():
+                    vector.copies.add(name)
+                else:
+                    vector.copies.discard(name)
             if self._has_freed:
                 self._has_freed = False
                 return_freed_memory()
@@ -193,6 +222,7 @@ class TorchModel(TrainedModel):
             for name, parameter in self._parameters().items():
                 values = self._values_to_store(self._vectors[part].views[name])
                 torch_gradients.store_gradient(parameter, values, parameter in sparse)
+                self._vectors[part].copies.add(name)
         elif part == "own_memory":
             if not self.own_memory[0]:
                 self.optimizer.state.clear()
@@ -250,10 +280,19 @@ class TorchModel(TrainedModel):
     def _frozen_values(self) -> dict[str, Tensor]:
         return self._frozen_parameters()
 
-    def _for_new_run(self, mode: str) -> "TorchModel":
+    def _choose_moments(self, in_fragments: bool) -> None:
+        """Fragments would average Adam's two moments of a weight at different times."""
+        is_sgd = all(isinstance(one, torch.optim.SGD) for one in members_of(self._wrapped.inner))
+        self._average_moments = self._may_average_moments and (is_sgd or not in_fragments)
+        self.divides_by_state = self._average_moments and not is_sgd
+        # It is zero when the optimizer is to forget.
+        self.own_memory = np.ones(0 if self._average_moments else 1, np.float32)
+
+    def _for_new_run(self, mode: str, has_fragments: bool) -> "TorchModel":
         """Called by plan_for(). Returns a copy, because a Trainer may be using this object."""
         planned = copy.copy(self)
         planned._vectors = {}
+        planned._choose_moments(in_fragments=has_fragments and mode == "moshpit-sgd")
         planned._arrange_by_name(mode, "", int8=False)
         return planned
 
@@ -261,6 +300,8 @@ class TorchModel(TrainedModel):
     def _fit_to_run(self, plan: RunPlan) -> None:
         """Called by Trainer(). Puts the vectors into the run's order, or raises Error."""
         self._frozen_of_run = plan.frozen
+        has_moments = f"\n{layout.OPTIMIZER} " in plan.layout
+        self._choose_moments(plan.fragments > 1 and plan.mode == "moshpit-sgd" and not has_moments)
         if not plan.layout and not plan.attachments:
             self._arrange("", self._entries, PositionalBuffers(self.module))
         last = self.parameters if plan.mode == "outer" else self.optimizer_state

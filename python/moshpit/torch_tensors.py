@@ -2,6 +2,7 @@
 
 import ctypes
 import functools
+import mmap
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ from moshpit.torch_shards import sharded_like
 
 # torch.compile and activation checkpointing add these, and need not be used on every peer.
 _WRAPPERS = ("_orig_mod", "_checkpoint_wrapped_module")
+_LIBC = ctypes.CDLL(None)
 
 
 class Buffer(NamedTuple):
@@ -66,6 +68,14 @@ class Vector:
         self.views = {
             entry.name: piece.view((*entry.shape, 2) if "complex" in entry.dtype else entry.shape)
             for entry, piece in zip(self.entries, self.flat.split_with_sizes(lengths))}
+        self.copies: set[str] = set()  # views that were written, and in which no tensor lives
+
+    def release_all_but(self, kept: Iterable[str]) -> None:
+        """Frees the memory of copies. Their values are lost."""
+        unneeded = self.copies.difference(kept)
+        for name in unneeded:
+            release_pages(self.views[name])
+        self.copies -= unneeded
 
 
 def as_real(tensor: Tensor) -> Tensor:
@@ -111,9 +121,17 @@ def dtype_named(name: str) -> torch.dtype:
 
 def return_freed_memory() -> None:
     """glibc keeps the memory of freed tensors below 32 MB, although larger ones cannot use it."""
-    trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
+    trim = getattr(_LIBC, "malloc_trim", None)
     if trim is not None:
         trim(0)
+
+
+def release_pages(view: Tensor) -> None:
+    """Gives the memory behind a view of a Vector back to the system. Its values are lost."""
+    begin = -(-view.data_ptr() // mmap.PAGESIZE) * mmap.PAGESIZE
+    end = (view.data_ptr() + view.numel() * view.element_size()) // mmap.PAGESIZE * mmap.PAGESIZE
+    if end > begin:
+        _LIBC.madvise(ctypes.c_void_p(begin), ctypes.c_size_t(end - begin), mmap.MADV_DONTNEED)
 
 
 def is_on_host(tensor: Tensor) -> bool:

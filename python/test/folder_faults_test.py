@@ -8,6 +8,7 @@ import contextlib
 import errno
 import os
 import pathlib
+import signal
 import stat
 import subprocess
 import sys
@@ -214,6 +215,16 @@ class Exits(FolderTest):
         with mock.patch.object(folder_checkpoints, "save_checkpoint", save):
             machine.folder.keep(machine.trainer, every=0)
         self.replacement()
+
+    def test_a_signal_waits_until_the_save_has_read_the_model(self):
+        machine = self.machine()
+        machine.train(2)
+        seen, number = [], signal.SIGUSR1
+        before = signal.signal(number, lambda *_: seen.extend(self.path.glob("step-*")))
+        self.addCleanup(signal.signal, number, before)
+        with mock.patch.object(machine.line, "fetch", lambda _: signal.raise_signal(number)):
+            machine.folder.keep(machine.trainer, every=0)
+        self.assertEqual([file.suffix for file in seen], [".checkpoint"])
 
 
 class BadReads(FolderTest):

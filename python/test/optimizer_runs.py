@@ -12,7 +12,7 @@ from averaging_test import Test
 
 BATCH = 6
 TIMEOUT = 180
-MODES = {"moshpit-sgd": {"period": 4}, "outer": {"period": 4},
+MODES = {"moshpit-sgd": {"period": 4}, "outer": {"period": 4, "codec": "fp32"},
          "collective": {"target_batch": BATCH}}
 
 torch.set_num_threads(1)

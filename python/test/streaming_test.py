@@ -4,12 +4,16 @@
   PYTHONPATH=build/release/python build/pytorch/bin/python3 python/test/streaming_test.py
 """
 
+import pathlib
+import tempfile
 import threading
 import unittest
 
 import moshpit
+import numpy as np
 import torch
 from averaging_test import pair, together
+from moshpit.run_settings import _outer_defaults
 from optimizer_runs import BATCH, TIMEOUT, batch_of, loss_of, small_model, step, weights, wrap
 from torch.nn.utils import vector_to_parameters
 from torch_runs import Runs
@@ -20,6 +24,17 @@ PERIOD, FRAGMENTS, STEPS = 6, 3, 16
 def with_adam():
     model = small_model()
     return model, torch.optim.AdamW(model.parameters(), lr=0.01)
+
+
+def wide_model(kind):
+    """Each of its four tensors fills 16 pages."""
+    model = torch.nn.Sequential(*(torch.nn.Linear(128, 128, bias=False) for _ in range(4)))
+    return kind(model, torch.optim.SGD(model.parameters(), lr=0.1, momentum=0.5))
+
+
+def wide_batch(trained):
+    trained.optimizer.zero_grad()
+    trained.module(torch.randn(BATCH, 128)).square().mean().backward()
 
 
 def backward(model, *key):
@@ -102,6 +117,85 @@ class Streaming(Runs):
                 step(model, optimizer, batch_of(i))
                 counted.append(optimizer.steps_done)
         self.assertEqual(counted, list(range(1, 18)))
+
+    def test_an_outer_optimizer_chooses_streaming_by_itself(self):
+        def chosen(**options):
+            with moshpit.Optimizer(*with_adam(), mode="outer", steps=1, batch_size=BATCH,
+                                   listen="127.0.0.1:0", **options) as optimizer:
+                plan = optimizer._membership.peer.plan
+            return plan.fragments, plan.overlap, plan.codec, plan.outer_momentum
+
+        self.assertEqual(chosen(period=30), (6, 5, "int4", 0.6))
+        self.assertEqual(chosen(period=4), (1, 0, "int4", 0.6))
+        self.assertEqual(chosen(period=500), (16, 31, "int4", 0.9))
+        self.assertEqual(chosen(period=30, fragments=1, codec="bf16", outer_momentum=0),
+                         (1, 0, "bf16", 0))
+
+    def test_a_large_model_gets_more_fragments(self):
+        def fragments(parameters, period):
+            return _outer_defaults(moshpit.RunPlan(period=period), int(parameters))["fragments"]
+
+        self.assertEqual([fragments(124e6, 6), fragments(124e6, 30), fragments(7e9, 30),
+                          fragments(70e9, 100)], [6, 8, 16, 33])
+
+    def test_the_moments_of_adam_stay_local_in_fragments(self):
+        both = [moshpit.TorchModel(*with_adam()) for _ in range(2)]
+        size = both[0].parameters.size
+        self.assertEqual(moshpit.plan_for(both[0], fragments=2).elements, size)
+        self.assertGreater(moshpit.plan_for(both[0]).elements, 3 * size)
+        self.train_pair(both, period=4, fragments=2, steps=9)
+        moments = [one.optimizer.state[one.module[0].weight]["exp_avg"] for one in both]
+        self.assertNotEqual(*(one.tolist() for one in moments))
+
+    def test_only_the_latest_fragment_keeps_its_copy(self):
+        trained = wide_model(moshpit.TorchModel)
+        _, trainer = self.start(trained, "outer", period=4, fragments=4)
+        for _ in range(6):
+            self.advance(trainer, trained, wide_batch)
+        self.assertLess(np.count_nonzero(trained.parameters), 0.4 * trained.parameters.size)
+        self.assertEqual(int(weights(trained.module).count_nonzero()), trained.parameters.size)
+
+    def test_the_mean_gradient_can_be_read_although_its_copy_is_freed(self):
+        trained = wide_model(moshpit.TorchModel)
+        array = trained.gradients
+        _, trainer = self.start(trained, "collective")
+        self.advance(trainer, trained, wide_batch)
+        self.assertLess(np.count_nonzero(array), array.size / 4)
+        expected = torch.cat([one.grad.flatten() for one in trained.module.parameters()])
+        self.assertEqual(trained.gradients.tolist(), expected.tolist())
+
+    def test_a_streamed_checkpoint_is_the_same_file(self):
+        for mode in ("outer", "moshpit-sgd"):
+            trained = wide_model(moshpit.TorchModel)
+            _, trainer = self.start(trained, mode, period=4, fragments=2)
+            self.advance(trainer, trained, wide_batch)
+            files = []
+            for source in (trainer, trainer.checkpoint()):
+                with tempfile.TemporaryDirectory() as folder:
+                    files.append(pathlib.Path(moshpit.save_checkpoint(folder, source)).read_bytes())
+            self.assertTrue(files[0] == files[1])
+            self.assertEqual(trainer.checkpoint_step(), source.step)
+
+    def test_an_interrupted_copy_is_neither_averaged_nor_saved(self):
+        class Interrupted(moshpit.TorchModel):
+            is_interrupted = False
+
+            def fetch(self, part):
+                if self.is_interrupted:
+                    raise KeyboardInterrupt
+                super().fetch(part)
+
+        trained = wide_model(Interrupted)
+        _, trainer = self.start(trained, "outer", period=4, fragments=4)
+        trained.is_interrupted = True
+        with tempfile.TemporaryDirectory() as folder:
+            self.assertRaises(KeyboardInterrupt, moshpit.save_checkpoint, folder, trainer)
+            self.assertEqual(list(pathlib.Path(folder).iterdir()), [])
+        self.assertRaises(KeyboardInterrupt, self.advance, trainer, trained, wide_batch)
+        self.assertEqual(trainer.steps_begun(), 0)
+        trained.is_interrupted = False
+        self.advance(trainer, trained, wide_batch)
+        self.assertEqual(trainer.steps_begun(), 1)
 
     def test_the_default_overlap_follows_the_period_and_the_fragments(self):
         trained = moshpit.TorchModel(*with_adam())

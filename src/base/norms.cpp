@@ -39,10 +39,6 @@ double norm_of(std::span<const float> values) {
   return root_of_squares(values.size(), [&](std::size_t i) { return values[i]; });
 }
 
-double norm_of(std::span<const double> values) {
-  return root_of_squares(values.size(), [&](std::size_t i) { return values[i]; });
-}
-
 double distance_between(std::span<const float> one, std::span<const float> other) {
   MOSHPIT_ASSERT(one.size() == other.size());
   return root_of_squares(one.size(), [&](std::size_t i) { return double{one[i]} - other[i]; });

@@ -9,7 +9,6 @@
 namespace moshpit {
 
 double norm_of(std::span<const float> values);
-double norm_of(std::span<const double> values);
 // Requires: equal lengths.
 double distance_between(std::span<const float> one, std::span<const float> other);
 

@@ -10,7 +10,6 @@
 
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
-#include "codec/finite.hpp"
 #include "wire/checkpoint_messages.hpp"
 #include "wire/plan_check.hpp"
 
@@ -97,31 +96,13 @@ std::optional<Error> too_much_in(const Checkpoint& checkpoint) {
 }
 
 // Nobody could go on from there, and it would push out what is good.
-std::optional<Error> divergence_in(const Checkpoint& checkpoint) {
-  const Checkpoint::Section* state = checkpoint.find(state_section);
-  if (!state || all_finite(state->values)) return std::nullopt;
+Error not_finite() {
   return Error(ErrorCode::invalid_argument,
                "The checkpoint was not saved because its state contains NaN or infinite values: "
                "training has diverged. Earlier checkpoints are kept.");
 }
 
-CheckpointHeader header_of(const Checkpoint& checkpoint) {
-  CheckpointHeader header;
-  header.checkpoint.plan = checkpoint.plan;
-  header.checkpoint.run = checkpoint.run;
-  header.checkpoint.step = checkpoint.step;
-  header.checkpoint.local_steps = checkpoint.local_steps;
-  header.checkpoint.notes = checkpoint.notes;
-  for (const Checkpoint::Section& section : checkpoint.sections) {
-    header.checkpoint.sections.push_back({section.name, {}});
-    header.sections.push_back(
-        {section.values.size(), sha256(std::as_bytes(std::span(section.values)))});
-  }
-  return header;
-}
-
-Bytes beginning_of(const Checkpoint& checkpoint, const HealthRecord& health) {
-  CheckpointHeader content = header_of(checkpoint);
+Bytes beginning_of(CheckpointHeader content, const HealthRecord& health) {
   content.health = health;
   const Bytes header = encode(content);
   Bytes out = to_bytes(mark);
@@ -237,27 +218,29 @@ Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file) {
   return checkpoint;
 }
 
-Result<std::string> CheckpointFolder::save(const Checkpoint& checkpoint, std::size_t keep) {
+Result<std::string> CheckpointFolder::save(const CheckpointSource& source, std::size_t keep) {
+  const Checkpoint& checkpoint = source.head;
   if (keep == 0) {
     return Error(ErrorCode::invalid_argument,
                  "The number of checkpoints to keep in " + folder_ + " must be at least 1.");
   }
   if (auto problem = problem_with(checkpoint.plan)) return *std::move(problem);
   if (auto problem = too_much_in(checkpoint)) return *std::move(problem);
-  if (auto problem = divergence_in(checkpoint)) return *std::move(problem);
+  const CheckpointScan scanned = scan(source);
+  if (!scanned.is_finite) return not_finite();
   if (auto done = files_.make_folder(folder_); !done) return done.error();
   if (auto done = remove_unfinished(); !done) return done.error();
   const auto stored = survey(&checkpoint);
   if (!stored) return stored.error();
-  const Retention retention(*stored, checkpoint.run,
-                            measures_of(checkpoint, parameters_in(checkpoint)));
+  const Retention retention(*stored, checkpoint.run, scanned.measures);
   const DivergenceWatch& watch = retention.watch();
   const std::string name = name_for(checkpoint.step);
   if (retention.overwrites_last_good()) return overwrites_last_good(watch.verdict(), path(name));
   const std::string temporary = path(name + std::string(unfinished));
-  auto written = write(temporary, checkpoint, watch.record());
-  if (!written && make_room(*stored, watch.protected_steps())) {
-    written = write(temporary, checkpoint, watch.record());
+  auto written = write(temporary, source, scanned, watch.record());
+  const bool disk_failed = !written && written.error().code() == ErrorCode::io;
+  if (disk_failed && make_room(*stored, watch.protected_steps())) {
+    written = write(temporary, source, scanned, watch.record());
   }
   if (written) written = files_.rename(temporary, path(name));
   if (!written) {
@@ -335,15 +318,12 @@ bool CheckpointFolder::make_room(const std::vector<StoredCheckpoint>& stored,
   return oldest != stored.end() && files_.remove(file_of(oldest->step)).ok();
 }
 
-Result<void> CheckpointFolder::write(const std::string& file, const Checkpoint& checkpoint,
-                                     const HealthRecord& health) {
+Result<void> CheckpointFolder::write(const std::string& file, const CheckpointSource& source,
+                                     const CheckpointScan& scanned, const HealthRecord& health) {
   auto writer = files_.create(file);
   if (!writer) return writer.error();
-  if (auto done = (*writer)->write(beginning_of(checkpoint, health)); !done) return done.error();
-  for (const Checkpoint::Section& section : checkpoint.sections) {
-    const ByteView bytes = std::as_bytes(std::span(section.values));
-    if (auto done = (*writer)->write(bytes); !done) return done.error();
-  }
+  if (auto done = (*writer)->write(beginning_of(scanned.header, health)); !done) return done;
+  if (auto done = write_values(source, scanned, **writer); !done) return done;
   return (*writer)->sync();
 }
 

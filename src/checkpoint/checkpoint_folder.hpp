@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "checkpoint/checkpoint_source.hpp"
 #include "checkpoint/divergence.hpp"
 #include "checkpoint/file_system.hpp"
 #include "checkpoint/retention.hpp"
@@ -34,7 +35,10 @@ class CheckpointFolder {
   CheckpointFolder(FileSystem& files, std::string folder)
       : files_(files), folder_(std::move(folder)) {}
 
-  Result<std::string> save(const Checkpoint& checkpoint, std::size_t keep);
+  Result<std::string> save(const CheckpointSource& source, std::size_t keep);
+  Result<std::string> save(const Checkpoint& checkpoint, std::size_t keep) {
+    return save(source_of(checkpoint), keep);
+  }
   Result<LoadedCheckpoint> load_newest();
   // Empty unless the newest checkpoint has diverged.
   std::optional<Divergence> divergence();
@@ -47,8 +51,8 @@ class CheckpointFolder {
   Result<LoadedCheckpoint> load_from(const std::vector<StoredCheckpoint>& stored);
   bool make_room(const std::vector<StoredCheckpoint>& stored,
                  const std::set<std::uint64_t>& spared);
-  Result<void> write(const std::string& file, const Checkpoint& checkpoint,
-                     const HealthRecord& health);
+  Result<void> write(const std::string& file, const CheckpointSource& source,
+                     const CheckpointScan& scanned, const HealthRecord& health);
   Result<void> remove_old(const Retention& retention, std::size_t keep);
   std::string file_of(std::uint64_t step) const;
   std::string path(const std::string& name) const { return folder_ + "/" + name; }

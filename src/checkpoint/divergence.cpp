@@ -124,12 +124,22 @@ Measures measures_of(const Checkpoint& checkpoint, std::size_t parameters) {
   Measures measures{checkpoint.step, std::nullopt, number_noted<double>(checkpoint, loss_note)};
   const Checkpoint::Section* state = checkpoint.find(state_section);
   if (!state) return measures;
-  const std::span<const float> values = state->values;
-  const std::size_t count = std::min(parameters, values.size());
-  const float rest = largest_of(values.subspan(count));
-  const float largest = std::max(largest_of(values.first(count)), rest < absurd_size ? 0 : rest);
-  measures.size = static_cast<double>(largest);
+  SizeOfState size(parameters);
+  size.add(state->values);
+  measures.size = size.value();
   return measures;
+}
+
+void SizeOfState::add(std::span<const float> piece) {
+  const std::size_t count = std::min(parameters_left_, piece.size());
+  parameters_left_ -= count;
+  largest_parameter_ = std::max(largest_parameter_, largest_of(piece.first(count)));
+  largest_other_ = std::max(largest_other_, largest_of(piece.subspan(count)));
+}
+
+double SizeOfState::value() const {
+  const float other = largest_other_ < absurd_size ? 0 : largest_other_;
+  return static_cast<double>(std::max(largest_parameter_, other));
 }
 
 void DivergenceWatch::add(const Measures& measures) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 
 #include "moshpit/checkpoint.hpp"
@@ -27,6 +28,20 @@ struct Measures {
   std::uint64_t step = 0;
   std::optional<double> size{};
   std::optional<double> loss{};
+};
+
+// Measures::size of a state that comes in pieces.
+class SizeOfState {
+ public:
+  explicit SizeOfState(std::size_t parameters) : parameters_left_(parameters) {}
+
+  void add(std::span<const float> piece);
+  double value() const;
+
+ private:
+  std::size_t parameters_left_;
+  float largest_parameter_ = 0;
+  float largest_other_ = 0;
 };
 
 // How many values at the start of the state are known to be parameters.

@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <span>
+#include <sys/resource.h>
+#include <sys/syscall.h>
 #include <system_error>
+#include <unistd.h>
 
+#include "base/spill_file.hpp"
 #include "net/listen_address.hpp"
 
 namespace moshpit {
@@ -18,6 +22,8 @@ constexpr Duration leaving_takes = 1s;
 constexpr Duration clock_wait = 1h;
 // Elements of a state: fewer are hashed within a millisecond.
 constexpr std::size_t worth_a_thread = 64 * 1024;
+// Training and rounds come first, but the hashing still gets a tenth of a busy core.
+constexpr int hashing_niceness = 10;
 
 Result<Identity> open_identity(const std::string& path) {
   if (!path.empty()) return Identity::load_or_create(path);
@@ -135,6 +141,8 @@ void Peer::Door::offer(RunState state, Offering offering) {
 bool Peer::Door::hash_apart(const RunState& state) try {
   is_hashing_ = true;
   hashing_ = std::jthread([this, state = state](const std::stop_token& stop) mutable {
+    setpriority(PRIO_PROCESS, static_cast<id_t>(syscall(SYS_gettid)),
+                getpriority(PRIO_PROCESS, 0) + hashing_niceness);
     hash_and_offer(std::move(state), stop);
     is_hashing_ = false;
   });
@@ -153,6 +161,19 @@ void Peer::Door::hash_and_offer(RunState state, const std::stop_token& stop) {
   call([&](Participant& participant) {
     return participant.offer_state(state.step, *std::move(hashed), state.work);
   });
+  if (plan_.elements >= SpillFile::smallest_state) spill_outdated_states(stop);
+}
+
+// A download can last for many steps, in which training replaces all that it reads.
+void Peer::Door::spill_outdated_states(const std::stop_token& stop) {
+  auto parts = call([](Participant& participant) { return participant.donor().outdated_parts(); });
+  for (Values& one : parts) {
+    const Values part = std::move(one);  // is freed here, and not on the loop's thread
+    const auto copy =
+        stop.stop_requested() ? std::nullopt : SpillFile::write(part.size(), stream_of(part));
+    if (!copy) return;
+    call([&](Participant& participant) { participant.donor().replace(part, *copy); });
+  }
 }
 
 void Peer::Door::leave() {

@@ -116,6 +116,7 @@ class Peer::Door {
   Task<> mirror_clock();
   bool hash_apart(const RunState& state);
   void hash_and_offer(RunState state, const std::stop_token& stop);
+  void spill_outdated_states(const std::stop_token& stop);
 
   RealLoop loop_;
   Identity identity_;

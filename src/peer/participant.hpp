@@ -50,6 +50,7 @@ class Participant {
   // As Donor::offer().
   std::vector<HashedState> offer_state(std::uint64_t step, HashedState state, double work = 0);
   std::size_t states_offered() const { return donor_.states(); }
+  Donor& donor() { return donor_; }
 
   // One averaging step. An outcome without rounds if the run has come to a step that averages
   // something else (averaged_at): what to average must be chosen anew then.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "codec/finite.hpp"
+#include "train/attachments.hpp"
 
 namespace moshpit {
 namespace {
@@ -28,12 +29,33 @@ double noted_amount(const Checkpoint& checkpoint, std::string_view name) {
   return amount > 0 && std::isfinite(amount) ? amount : 0;
 }
 
-void add_partial_period(Checkpoint& checkpoint, PartialPeriod period) {
-  if ((period.steps == 0 && period.parameters.empty()) || !all_finite(period.parameters)) return;
-  checkpoint.notes.emplace_back(period_steps_note, std::to_string(period.steps));
-  if (period.parameters.empty()) return;
-  checkpoint.notes.emplace_back(period_samples_note, fmt::format("{}", period.samples));
-  checkpoint.sections.push_back({local_section, std::move(period.parameters)});
+CheckpointSource checkpoint_of(Training& training, std::span<const float> attachments) {
+  CheckpointSource source;
+  auto& notes = source.head.notes;
+  const auto add_section = [&](const char* name, ValueStream values) {
+    source.head.sections.push_back({name, {}});
+    source.streams.push_back(std::move(values));
+  };
+  source.has_failed = [&] { return training.has_failed(); };
+  source.head.local_steps = training.local_steps();
+  notes.emplace_back(work_note, fmt::format("{}", training.work()));
+  notes.emplace_back(parameters_note, std::to_string(training.parameters()));
+  add_section(state_section, [&](const ValueSink& sink) { training.read_state(sink); });
+  if (!attachments.empty()) add_section(attachments_section, stream_of(attachments));
+  const PartialPeriod period = training.partial_period();
+  if (period.steps == 0 && period.samples == 0) return source;
+  notes.emplace_back(period_steps_note, std::to_string(period.steps));
+  if (period.samples == 0) return source;
+  notes.emplace_back(period_samples_note, fmt::format("{}", period.samples));
+  add_section(local_section, [&](const ValueSink& sink) { training.read_parameters(sink); });
+  return source;
+}
+
+void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)& notes) {
+  for (const auto& note : notes) {
+    const auto has_its_name = [&](const auto& other) { return other.first == note.first; };
+    if (std::ranges::none_of(checkpoint.notes, has_its_name)) checkpoint.notes.push_back(note);
+  }
 }
 
 PartialPeriod partial_period_in(const Checkpoint& checkpoint) {
@@ -41,8 +63,13 @@ PartialPeriod partial_period_in(const Checkpoint& checkpoint) {
   if (local != nullptr && !all_finite(local->values)) return {};
   const double steps = std::min(noted_amount(checkpoint, period_steps_note),
                                 static_cast<double>(checkpoint.plan.period));
-  return {static_cast<std::uint64_t>(steps), noted_amount(checkpoint, period_samples_note),
-          local != nullptr ? local->values : std::vector<float>()};
+  return {static_cast<std::uint64_t>(steps), noted_amount(checkpoint, period_samples_note)};
+}
+
+std::span<const float> local_parameters_in(const Checkpoint& checkpoint) {
+  const Checkpoint::Section* const local = checkpoint.find(local_section);
+  if (local == nullptr || !all_finite(local->values)) return {};
+  return local->values;
 }
 
 }  // namespace moshpit

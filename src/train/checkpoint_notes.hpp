@@ -2,18 +2,29 @@
 // checkpoints lack it. Any thread.
 #pragma once
 
+#include <span>
 #include <string_view>
 
+#include "checkpoint/checkpoint_source.hpp"
 #include "moshpit/checkpoint.hpp"
 #include "train/partial_period.hpp"
+#include "train/training.hpp"
 
 namespace moshpit {
+
+// Checkpoints of release 0.1.0 lack it: all peers that go on from one count from 0.
+inline constexpr const char* work_note = "work";
 
 // 0 unless the checkpoint has a note of this name with a finite, positive number.
 double noted_amount(const Checkpoint& checkpoint, std::string_view name);
 
-void add_partial_period(Checkpoint& checkpoint, PartialPeriod period);
+// Its notes and sections. Requires: both arguments outlive the source, and stay as they are.
+CheckpointSource checkpoint_of(Training& training, std::span<const float> attachments);
+void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)& notes);
+
 // At most a whole period of the checkpoint's plan, and only finite values.
 PartialPeriod partial_period_in(const Checkpoint& checkpoint);
+// The parameters that belong to it; empty if there are none, or if they are not finite.
+std::span<const float> local_parameters_in(const Checkpoint& checkpoint);
 
 }  // namespace moshpit

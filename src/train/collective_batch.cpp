@@ -26,6 +26,7 @@ Magnitude CollectiveBatch::update(const LocalWork& work) const {
 // on. With momentum they move about as they did the last time, so the gradients are taken there
 // ("weight prediction", as in SpecTrain, Chen et al. 2018, arXiv 1809.02839).
 void CollectiveBatch::write_change(std::span<float> change) {
+  end_step();  // in case that failed after the step before
   gradients_.take(change);
   if (latest_move_.empty()) return;
   here_.assign(model_.parameters.begin(), model_.parameters.end());
@@ -37,7 +38,7 @@ void CollectiveBatch::end_step() {
   if (here_.empty()) return;
   std::ranges::copy(here_, model_.parameters.begin());
   model_.store(model_.parameters);
-  here_.clear();
+  if (!model_.has_failed()) here_.clear();
 }
 
 // A peer's own work is in its gradients, not in its parameters.

@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "train/model_memory.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -79,6 +81,7 @@ Fragment make_fragment(const RunPlan& plan, const TrainedModel& model, std::uint
                        std::uint64_t step) {
   const StateParts<Range> ranges = ranges_of(plan, model, index);
   const TrainedModel view = view_of(plan, model, index, ranges);
+  fetch_state(view);
   return {.index = index, .ranges = ranges, .model = view, .mode = mode_of(plan, view, step)};
 }
 

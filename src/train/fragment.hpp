@@ -39,7 +39,7 @@ struct Fragment {
   Values mean{};  // in Moshpit SGD, the result of which those are parts
 };
 
-// Requires: the model is fetched, and is that of this step.
+// Requires: the model is that of this step.
 Fragment make_fragment(const RunPlan& plan, const TrainedModel& model, std::uint32_t index,
                        std::uint64_t step);
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <gtest/gtest.h>
+#include <limits>
 #include <span>
 #include <string>
 #include <utility>
@@ -42,8 +43,12 @@ class StreamingPair {
     }
   }
 
-  void finish() {
-    while (auto first = peers_[0].training.begin_closing(run_at(0))) {
+  void finish() { close(std::numeric_limits<int>::max()); }
+
+  void close(int most_steps) {
+    for (int step = 0; step < most_steps; ++step) {
+      const auto first = peers_[0].training.begin_closing(run_at(0));
+      if (!first) return;
       requests_ = {*first, peers_[1].training.begin_closing(run_at(0)).value_or(*first)};
       settle();
     }
@@ -53,7 +58,11 @@ class StreamingPair {
 
  private:
   void settle() {
-    const auto outcomes = average(std::exchange(requests_, {}));
+    const auto requests = std::exchange(requests_, {});
+    auto outcomes = average(requests);
+    if (requests[0].content != 0 && requests[0].content == requests[1].content) {
+      for (std::size_t i = 0; i < peers_.size(); ++i) outcomes[i].values = requests[i].values;
+    }
     states_sent_ += outcomes[0].review->state.empty() ? 0 : 1;
     for (std::size_t i = 0; i < peers_.size(); ++i) peers_.at(i).training.settle(outcomes[i]);
   }
@@ -183,13 +192,26 @@ TEST(Fragments, AllPeersOfferTheSameStateAndTrainingDoesNotChangeIt) {
   }
 }
 
+TEST(Fragments, TheEndOfARunCopiesNoStateOnWhichAllAgree) {
+  RunPlan plan = streaming_plan(TrainingMode::outer);
+  plan.steps = steps_for(plan, 14);
+  StreamingPair pair(plan);
+  pair.train(14);
+  pair.close(3);  // they hand over the work that is left
+  const std::vector<Values> offered = pair[0].training.state_to_offer();
+  pair.finish();
+  const std::vector<Values> final = pair[0].training.state_to_offer();
+  EXPECT_EQ(final.front().data(), offered.front().data()) << "the first fragment's parameters";
+  EXPECT_EQ(final.back().data(), offered.back().data()) << "the last one's momentum";
+}
+
 TEST(Fragments, ACheckpointRightAfterAStepKeepsTheWorkInTheOtherFragments) {
   const RunPlan plan = streaming_plan(TrainingMode::outer);
   StreamingPair pair(plan);
   pair.train(9);
   Trainee resumed(plan);
   resumed.training.load_state(pair[0].training.state(), 4, Standing::level);
-  resumed.training.continue_period(pair[0].training.partial_period());
+  resumed.training.continue_period(pair[0].training.partial_period(), pair[0].model.parameters());
   EXPECT_EQ(resumed.model.parameters(), pair[0].model.parameters());
 }
 

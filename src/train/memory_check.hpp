@@ -3,14 +3,16 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "moshpit/result.hpp"
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
 
-// Main memory and swap, in bytes. 0 if the system does not tell.
-std::uint64_t machine_memory();
+// The main memory and swap that this process may use, in bytes: the machine's, or less if a
+// container or a job has a limit. 0 if the system does not tell. `root` holds proc/ and sys/.
+std::uint64_t machine_memory(const std::string& root = "");
 
 // It counts only what every Trainer allocates, so it never refuses a run that could work.
 std::optional<Error> check_memory(const RunPlan& plan, std::uint64_t parameters,

@@ -19,7 +19,8 @@ struct EndedStep {
   std::span<const float> given;  // this peer's contribution
   bool is_lone = false;          // nobody else came, so the contribution is the mean
   bool had_samples = false;
-  bool keeps_work = true;  // false: the peer takes the mean as it is, without its own work
+  bool keeps_work = true;    // false: the peer takes the mean as it is, without its own work
+  bool all_held_it = false;  // a step of the state left everything as this peer had given it
 };
 
 template <class T>

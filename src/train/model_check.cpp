@@ -69,8 +69,8 @@ std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model)
   if (model.divides_by_state && travels && plan.fragments > 1) {
     return Error(ErrorCode::incompatible,
                  "Fragments would average the optimizer's two moments (as in Adam) at different "
-                 "times: use outer mode, or keep the optimizer state local (in Python: "
-                 "average_moments=False).");
+                 "times: use outer mode, or keep the optimizer state local (in Python: pass "
+                 "`fragments` to plan_for()).");
   }
   if (plan.mode == TrainingMode::collective && !model.own_memory.empty()) {
     return Error(ErrorCode::incompatible,

@@ -22,16 +22,16 @@ void OuterOptimizer::change(std::span<const float> parameters, std::span<float> 
   for (std::size_t i = 0; i < anchor_.size(); ++i) out[i] = anchor_[i] - parameters[i];
 }
 
-void OuterOptimizer::take(const StepOutcome& outcome, bool lone, std::span<const float> snapshot,
+void OuterOptimizer::take(const StepOutcome& outcome, bool lone, std::span<const float> given,
                           std::span<float> parameters, bool replaces) {
-  MOSHPIT_ASSERT(parameters.size() == anchor_.size() && snapshot.size() == anchor_.size());
+  MOSHPIT_ASSERT(parameters.size() == anchor_.size() && given.size() == anchor_.size());
   const std::span<float> anchor = anchor_to_change();
   const std::span<float> velocities = velocity_to_change();
   for_each_element(outcome, 0, anchor_.size(), [&](std::size_t i, ChunkOutcome chunk) {
     if (chunk == ChunkOutcome::kept && !lone) return;
-    const float from = chunk == ChunkOutcome::left_out ? anchor[i] : snapshot[i];
+    const float taken = chunk == ChunkOutcome::left_out ? 0 : given[i];
     const bool drops_work = replaces && chunk == ChunkOutcome::averaged;
-    const float work = drops_work ? 0 : parameters[i] - from;  // that is not in the mean
+    const float work = drops_work ? 0 : taken - (anchor[i] - parameters[i]);  // not in the mean
     const double mean = outcome.values[i];
     const double velocity = momentum_ * velocities[i] + mean;
     velocities[i] = static_cast<float>(velocity);

@@ -27,12 +27,12 @@ class OuterOptimizer {
   // The outer gradient: what local steps have taken away from the anchor.
   void change(std::span<const float> parameters, std::span<float> out) const;
 
-  // Takes the mean change of a step that was given the change of `snapshot`, and brings the
+  // Takes the mean change of a step to which this peer had `given` its change(), and brings the
   // parameters to the new anchor with the work that is not in it. Of chunks that no round averaged
   // nothing moves, unless `lone`: then this peer's change is the mean. All have the length of the
   // anchor; the first elements of the outcome are the change. If it `replaces`, the work since
-  // the snapshot is dropped where the mean contains this peer's change.
-  void take(const StepOutcome& outcome, bool lone, std::span<const float> snapshot,
+  // then is dropped where the mean contains this peer's change.
+  void take(const StepOutcome& outcome, bool lone, std::span<const float> given,
             std::span<float> parameters, bool replaces);
 
  private:

@@ -29,21 +29,21 @@ Magnitude OuterSteps::update(const LocalWork& work) {
 
 bool OuterSteps::keeps_finite_state() const { return all_finite(model_.optimizer_state); }
 
-void OuterSteps::write_change(std::span<float> change) {
-  handed_over_.assign(model_.parameters.begin(), model_.parameters.end());
-  outer_.change(model_.parameters, change);
-}
+void OuterSteps::write_change(std::span<float> change) { outer_.change(model_.parameters, change); }
 
 void OuterSteps::take_parameters(const EndedStep& step) {
   const StepOutcome& outcome = step.outcome;
-  const auto anchor = outer_.anchor_to_change();
   // When the run is over all peers are to hold the same, so work that came too late is left out.
   const bool is_over = last_step_ > 0 && outcome.report.step > last_step_;
   const bool keeps_work = step.keeps_work && !is_over;
+  if (step.all_held_it) {
+    if (!keeps_work) restart(outcome.report.step);
+    return;
+  }
+  const auto anchor = outer_.anchor_to_change();
   for_each_element(outcome, 0, anchor.size(), [&](std::size_t i, ChunkOutcome chunk) {
     if (chunk == ChunkOutcome::kept) return;
     const float work = keeps_work ? model_.parameters[i] - anchor[i] : 0;
-    if (!handed_over_.empty()) handed_over_[i] = outcome.values[i] + (handed_over_[i] - anchor[i]);
     anchor[i] = outcome.values[i];
     model_.parameters[i] = anchor[i] + work;
   });
@@ -51,15 +51,14 @@ void OuterSteps::take_parameters(const EndedStep& step) {
 
 void OuterSteps::take_change(const EndedStep& step) {
   model_.fetch(model_.parameters);
-  outer_.take(step.outcome, step.is_lone && step.had_samples, handed_over_, model_.parameters,
-              replaces_);
-  handed_over_ = std::vector<float>();
+  // Without its work, the peer's parameters are the anchor, and nothing of them is to be kept.
+  outer_.take(step.outcome, step.is_lone && step.had_samples, step.given, model_.parameters,
+              replaces_ || !step.keeps_work);
   model_.store(model_.parameters);
 }
 
 void OuterSteps::discard_work() {
   std::ranges::copy(outer_.anchor(), model_.parameters.begin());
-  if (!handed_over_.empty()) std::ranges::copy(outer_.anchor(), handed_over_.begin());
   std::ranges::fill(model_.optimizer_state, 0.0F);
 }
 

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <span>
-#include <vector>
 
 #include "moshpit/trained_model.hpp"
 #include "train/mode.hpp"
@@ -36,7 +35,6 @@ class OuterSteps {
   std::uint64_t last_step_;
   bool replaces_;
   OuterOptimizer outer_;
-  std::vector<float> handed_over_;  // the parameters whose change the step under way was given
 };
 
 }  // namespace moshpit

@@ -3,15 +3,14 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 namespace moshpit {
 
 struct PartialPeriod {
   std::uint64_t steps = 0;
-  // Only in outer mode, where the state holds the parameters of the last outer step.
+  // Only in outer mode, where the state holds the parameters of the last outer step. Unless this is
+  // 0, the checkpoint has the local parameters too.
   double samples = 0;
-  std::vector<float> parameters;
 };
 
 }  // namespace moshpit

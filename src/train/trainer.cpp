@@ -14,8 +14,10 @@
 #include "train/attachments.hpp"
 #include "train/checkpoint_notes.hpp"
 #include "train/model_check.hpp"
+#include "train/offered_copy.hpp"
 #include "train/step_effect.hpp"
 #include "train/training.hpp"
+#include "train/wait_watch.hpp"
 
 namespace moshpit {
 namespace {
@@ -40,9 +42,6 @@ constexpr Duration short_absence = std::chrono::milliseconds(100);
 // mark.
 constexpr std::uint64_t losses_smoothed = 20;
 
-// Checkpoints of release 0.1.0 lack it: all peers that go on from one count from 0.
-constexpr const char* work_note = "work";
-
 }  // namespace
 
 // The machine, and the step under way.
@@ -64,7 +63,8 @@ class Trainer::Work {
   Result<RunState> download_once(Duration patience, Values own);
   void take_up_the_end();
   void resume(const Checkpoint& checkpoint, const std::vector<float>& state, Duration patience);
-  Checkpoint checkpoint();
+  std::uint64_t checkpoint_step() const;
+  CheckpointSource checkpoint();
   std::vector<StepReport> after_batch(double samples, std::optional<double> loss);
   std::optional<StepReport> within_batch();
   std::optional<StepReport> wait_for_step();
@@ -80,14 +80,14 @@ class Trainer::Work {
   Result<StepReport> close();
   void go_to_work();
   void tell_work();
-  void begin_step(StepRequest request) { under_way_ = peer_.average(std::move(request)); }
+  void begin_step(StepRequest request);
   // Without rounds if the run had come to a step that averages something else: then nothing was
   // averaged. An error if the peer left.
   Result<StepReport> settle();
   // Where there is a step to settle and a report to give.
   std::optional<StepReport> settle_where_it_must();
   void offer_settled(const StepReport& report);
-  void offer_own(std::uint64_t step) { offer_own(step, training_.state_to_offer()); }
+  void offer_own(std::uint64_t step);
   void offer_own(std::uint64_t step, std::vector<Values> parts);
   void offer(RunState state);
   void adopt(RunState downloaded);
@@ -97,6 +97,8 @@ class Trainer::Work {
   Training training_;
   std::optional<StepHandle> under_way_;
   WorkSpeed speed_;
+  WaitWatch wait_watch_;
+  Duration waited_{0};  // for the latest step
   std::uint64_t losses_ = 0;
   double loss_ = 0;      // smoothed
   double progress_ = 0;  // the most so far
@@ -134,7 +136,10 @@ void Trainer::Work::take_up(Duration patience, std::optional<std::uint64_t> own_
 void Trainer::Work::adopt(RunState downloaded) {
   attachments_.load_from_end_of(downloaded.values);
   training_.take_up(downloaded);
-  if (peer_.plan().fragments == 1) return offer(std::move(downloaded));
+  if (peer_.plan().fragments == 1) {
+    downloaded.values = moved_to_offer(std::move(downloaded.values));
+    return offer(std::move(downloaded));
+  }
   downloaded.values = {};  // before the fragments are offered, which may be copies
   offer_own(downloaded.step);
 }
@@ -184,29 +189,25 @@ void Trainer::Work::resume(const Checkpoint& checkpoint, const std::vector<float
   training_.load_state(state, checkpoint.step, Training::Standing::level,
                        noted_amount(checkpoint, work_note));
   if (peer_.newest_step() > checkpoint.step) return take_up(patience, checkpoint.step);
-  training_.continue_period(partial_period_in(checkpoint));
+  training_.continue_period(partial_period_in(checkpoint), local_parameters_in(checkpoint));
   if (peer_.plan().fragments > 1) return offer_own(checkpoint.step);
-  offer_own(checkpoint.step, {Values(state)});
+  offer_own(checkpoint.step, {copy_to_offer(state.size(), stream_of(state))});
 }
 
-Checkpoint Trainer::Work::checkpoint() {
-  Checkpoint checkpoint;
-  checkpoint.plan = peer_.plan();
-  checkpoint.run = peer_.run();
+std::uint64_t Trainer::Work::checkpoint_step() const {
   const std::uint64_t last = peer_.plan().steps;
-  checkpoint.step =
-      last > 0 ? std::min(training_.step_of_state(), last) : training_.step_of_state();
-  checkpoint.local_steps = training_.local_steps();
-  checkpoint.notes.emplace_back(work_note, fmt::format("{}", training_.work()));
-  checkpoint.notes.emplace_back(parameters_note, std::to_string(training_.parameters()));
-  if (losses_ >= losses_smoothed)
-    checkpoint.notes.emplace_back(loss_note, fmt::format("{}", loss_));
-  checkpoint.sections.push_back({state_section, training_.state()});
-  if (const auto attached = attachments_.read(); !attached.empty()) {
-    checkpoint.sections.push_back({attachments_section, {attached.begin(), attached.end()}});
+  return last > 0 ? std::min(training_.step_of_state(), last) : training_.step_of_state();
+}
+
+CheckpointSource Trainer::Work::checkpoint() {
+  CheckpointSource source = checkpoint_of(training_, attachments_.read());
+  source.head.plan = peer_.plan();
+  source.head.run = peer_.run();
+  source.head.step = checkpoint_step();
+  if (losses_ >= losses_smoothed) {
+    source.head.notes.emplace_back(loss_note, fmt::format("{}", loss_));
   }
-  add_partial_period(checkpoint, training_.partial_period());
-  return checkpoint;
+  return source;
 }
 
 Training::Run Trainer::Work::run() const {
@@ -227,7 +228,12 @@ std::vector<StepReport> Trainer::Work::after_batch(double samples, std::optional
   tell_work();
   std::vector<StepReport> applied;
   const auto settle_one = [&] {
-    if (auto report = settle_where_it_must()) applied.push_back(*std::move(report));
+    auto report = settle_where_it_must();
+    if (!report) return;
+    auto advice = wait_watch_.note(peer_.plan(), *report, samples > 0 ? waited_ : Duration{0},
+                                   RealLoop::now());
+    if (advice) training_.warn({"waiting", *std::move(advice)});
+    applied.push_back(*std::move(report));
   };
   settle_one();
   // The run may have come to a step that averages something else: what to give is chosen anew. And
@@ -240,6 +246,11 @@ std::vector<StepReport> Trainer::Work::after_batch(double samples, std::optional
   batch_began_ = RealLoop::now();
   go_to_work();
   return applied;
+}
+
+void Trainer::Work::begin_step(StepRequest request) {
+  if (training_.has_failed()) return training_.abandon();
+  under_way_ = peer_.average(std::move(request));
 }
 
 // Who begins a step waits for those who are in the middle of a batch.
@@ -290,7 +301,10 @@ std::vector<StepReport> Trainer::Work::end_period() {
 }
 
 Result<StepReport> Trainer::Work::settle() {
+  if (!under_way_) return Error(ErrorCode::cancelled, "The model could not be read.");
+  const Time began = RealLoop::now();
   auto outcome = std::exchange(under_way_, std::nullopt)->wait();
+  waited_ = RealLoop::now() - began;
   if (!outcome) {
     training_.abandon();
     return outcome.error();
@@ -316,12 +330,23 @@ void Trainer::Work::offer_settled(const StepReport& report) {
   if (!settled && training_.standing() != Training::Standing::level) return;
   if (training_.step_of_state() < training_.steps_begun()) return;
   const Time began = RealLoop::now();
-  offer_own(training_.steps_begun(),
-            settled ? std::vector{*std::move(settled)} : training_.state_to_offer());
+  if (settled) {
+    // Moshpit SGD settles a state in every step, which is too often for a disk.
+    const bool is_rare = peer_.plan().mode != TrainingMode::moshpit_sgd;
+    offer_own(training_.steps_begun(), {is_rare ? moved_to_offer(*std::move(settled)) : *settled});
+  } else {
+    offer_own(training_.steps_begun());
+  }
   const Time now = RealLoop::now();
   const auto elements = static_cast<double>(peer_.plan().elements);
   const Duration hashing = from_seconds(elements / elements_hashed_a_second);
   offer_again_ = now + offering_pause * (now - began + hashing);
+}
+
+void Trainer::Work::offer_own(std::uint64_t step) {
+  if (peer_.plan().fragments > 1) return offer_own(step, training_.state_to_offer());
+  const auto state = [this](const ValueSink& sink) { training_.read_state(sink); };
+  offer_own(step, {copy_to_offer(peer_.plan().elements, state)});
 }
 
 void Trainer::Work::offer_own(std::uint64_t step, std::vector<Values> parts) {
@@ -330,9 +355,11 @@ void Trainer::Work::offer_own(std::uint64_t step, std::vector<Values> parts) {
   offer({.step = step, .values = {}, .work = training_.work(), .more = std::move(parts)});
 }
 
-// Who comes when the run is over takes what is offered then for its end.
+// Who comes when the run is over takes what is offered then for its end. The last steps follow each
+// other at once, and hashing that fell behind them would keep a second copy of the state.
 void Trainer::Work::offer(RunState state) {
-  const bool is_the_end = peer_.plan().steps > 0 && training_.is_final(state);
+  if (training_.has_failed()) return;
+  const bool is_the_end = peer_.plan().steps > 0 && state.step >= peer_.plan().steps;
   const auto offered =
       peer_.offer_state(std::move(state), is_the_end ? Offering::now : Offering::soon);
   MOSHPIT_ASSERT(offered);  // one model is as long as its run says, or there is no trainer
@@ -429,7 +456,17 @@ bool Trainer::has_state() const {
   return work_->training().standing() != Training::Standing::newcomer;
 }
 
-Checkpoint Trainer::checkpoint() const { return work_->checkpoint(); }
+Checkpoint Trainer::checkpoint() const { return collected(work_->checkpoint()); }
+std::uint64_t Trainer::checkpoint_step() const { return work_->checkpoint_step(); }
+
+Result<std::string> Trainer::save_checkpoint(
+    const std::string& folder, std::size_t keep,
+    const std::vector<std::pair<std::string, std::string>>& notes) const {
+  CheckpointSource source = work_->checkpoint();
+  add_missing_notes(source.head, notes);
+  SystemFiles files;
+  return CheckpointFolder(files, folder).save(source, keep);
+}
 
 Trainer::Trainer(std::unique_ptr<Work> work) : work_(std::move(work)) {}
 Trainer::Trainer(Trainer&&) noexcept = default;

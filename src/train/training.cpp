@@ -40,7 +40,6 @@ std::vector<Fragment> fragments_of(const RunPlan& plan, const TrainedModel& mode
       plan.mode == TrainingMode::outer ? model.parameters.size() : model.optimizer_state.size();
   MOSHPIT_ASSERT(model.gradients.size() == model.parameters.size());
   MOSHPIT_ASSERT(model.parameters.size() + model.statistics.size() + shared == plan.elements);
-  fetch_state(model);
   std::vector<Fragment> fragments;
   for (std::uint32_t i = 0; i < plan.fragments; ++i) {
     fragments.push_back(make_fragment(plan, model, i, step));
@@ -258,6 +257,7 @@ Provenance Training::inspect(const StepUnderWay& step) {
                  "work since the last averaging step was dropped. If this repeats, training has "
                  "diverged: lower the learning rate."});
   discard_work();
+  fetch_state(fragment.model);
   const auto state = state_to_change(fragment);
   // There is nothing to go back to.
   if (!all_finite(state[0])) {
@@ -267,7 +267,7 @@ Provenance Training::inspect(const StepUnderWay& step) {
   }
   zero_unless_finite(state[2]);
   if (has_replicas()) fragment.lineage.note_replica(state[0]);
-  store_state(model_);
+  store_state(fragment.model);
   return fragment.lineage.provenance({}, {});
 }
 

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/value_stream.hpp"
 #include "moshpit/peer.hpp"
 #include "moshpit/trained_model.hpp"
 #include "train/buffers.hpp"
@@ -80,6 +81,8 @@ class Training {
   std::optional<Values> take_settled() { return std::exchange(settled_, std::nullopt); }
   // As take_settled(), but as it is now, and without local work that is plainly broken.
   std::vector<float> state(std::span<const float> followed_by = {});
+  // The same in pieces. It fetches one fragment at a time, and copies nothing.
+  void read_state(const ValueSink& sink);
   // The state for late peers, in parts that follow each other. With several fragments it is what
   // their latest steps settled, and no copy.
   std::vector<Values> state_to_offer();
@@ -89,10 +92,12 @@ class Training {
                   double work = 0);
   // What state() lacks of the current period, and the reverse, for right after load_state().
   PartialPeriod partial_period();
-  void continue_period(const PartialPeriod& period);
+  void read_parameters(const ValueSink& sink);
+  void continue_period(const PartialPeriod& period, std::span<const float> parameters);
   // As load_state(), for one that others gave.
   void take_up(const RunState& downloaded);
 
+  bool has_failed() const { return model_.has_failed(); }
   std::size_t parameters() const { return model_.parameters.size(); }
   Range parameters_in(std::uint32_t fragment) const { return fragments_[fragment].ranges[0]; }
   Standing standing() const;  // the worst of any fragment
@@ -112,6 +117,7 @@ class Training {
   double fresh_samples() const { return fresh_samples_; }
   // Batches that were not finite, and periods of local work that were broken.
   std::uint64_t dropped() const { return dropped_; }
+  void warn(TrainingWarning warning) { warnings_.add(std::move(warning)); }
   std::vector<std::string> take_warnings() { return warnings_.take(); }
 
  private:

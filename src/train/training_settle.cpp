@@ -48,6 +48,8 @@ void Training::settle(StepOutcome outcome) {
     outcome.values = overwritten(outcome.values, fragment.ranges[0].size(), review.buffers);
   }
   apply(step, outcome);
+  // Its memory would serve the next step only if that is of the same kind.
+  if (averaged_at(plan_, steps_begun_ + 1) != step.what) snapshot_ = {};
   if (fragment.lineage.standing() == Standing::newcomer) {
     return warnings_.add(
         {"newcomer",
@@ -116,15 +118,16 @@ void Training::apply(const StepUnderWay& step, StepOutcome& outcome) {
   // The work of a newcomer began from nowhere.
   const bool keeps_work = !review.is_outlier && lineage.standing() != Standing::newcomer;
   const bool is_lone = keeps_work && step.is_lone(outcome.report);
-  const EndedStep ended{outcome, snapshot_, is_lone, step.work.samples > 0, keeps_work};
   // If all members held the same, these are the values that were given, in their place.
   fragment.all_agreed = step.what == Averaged::state && !is_check(plan_, step.number) &&
                         keeps_work && batches_since_ == 0 && replaced_everything(outcome) &&
                         outcome.values.data() == snapshot_.data();
+  const EndedStep ended{outcome,    snapshot_,
+                        is_lone,    step.work.samples > 0,
+                        keeps_work, fragment.all_agreed && review.state.empty()};
   if (!keeps_work) {
     dropped_ += review.is_outlier ? 1 : 0;
     discard_work();
-    store_state(model_);
   } else if (step.is_in_vain(outcome)) {
     ++fragment.steps_in_vain;
     put_back(step);
@@ -152,12 +155,16 @@ void Training::take_state(Fragment& fragment, const EndedStep& step) {
   };
   fetch_state(fragment.model);
   std::visit([&](auto& mode) { mode.take_parameters(step); }, fragment.mode);
-  const auto [parameters, buffers, optimizer_state] = state_to_change(fragment);
-  take_estimates(parameters.size(), buffers);
-  take_estimates(parameters.size() + buffers.size(), optimizer_state);
+  if (!step.all_held_it) {  // otherwise what late peers share would be copied for nothing
+    const auto [parameters, buffers, optimizer_state] = state_to_change(fragment);
+    take_estimates(parameters.size(), buffers);
+    take_estimates(parameters.size() + buffers.size(), optimizer_state);
+  }
   store_state(fragment.model);
-  if (!buffers.empty()) buffers_.note();
-  if (has_replicas() && !replaced_nothing(step.outcome)) fragment.lineage.note_replica(parameters);
+  if (!fragment.model.statistics.empty()) buffers_.note();
+  if (has_replicas() && !replaced_nothing(step.outcome)) {
+    fragment.lineage.note_replica(state_of(fragment)[0]);
+  }
 }
 
 // It is the state before the step's change. A healthy peer keeps its buffers, which follow its
@@ -206,16 +213,17 @@ void Training::put_back(const StepUnderWay& step) {
 
 // Of all fragments, because a bad update to one has spoiled the gradients of the others. With all
 // that the optimizer keeps to itself: one moment without the other would make the next step a leap.
-// The caller stores the whole model.
 void Training::discard_work() {
-  fetch_state(model_);
   for (Fragment& fragment : fragments_) {
+    fetch_state(fragment.model);
     std::visit([](auto& mode) { mode.discard_work(); }, fragment.mode);
+    store_state(fragment.model);
     fragment.waiting = {};
     fragment.steps_in_vain = 0;
     fragment.all_agreed = false;
   }
   std::ranges::fill(model_.own_memory, 0.0F);
+  model_.store(model_.own_memory);
   fresh_samples_ = 0;
 }
 

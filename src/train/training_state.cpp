@@ -1,5 +1,6 @@
 // Training: the run's state as late peers and checkpoints get it, and as it is loaded.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/assert.hpp"
@@ -7,6 +8,16 @@
 #include "train/training.hpp"
 
 namespace moshpit {
+namespace {
+
+void give_zeros(std::size_t count, const ValueSink& sink) {
+  static constexpr std::array<float, 4096> zeros{};
+  for (std::size_t given = 0; given < count; given += zeros.size()) {
+    sink(std::span(zeros).first(std::min(zeros.size(), count - given)));
+  }
+}
+
+}  // namespace
 
 Training::Standing Training::standing() const {
   Standing worst = Standing::level;
@@ -59,16 +70,28 @@ StateParts<std::span<const float>> Training::sound_state_of(Fragment& fragment) 
 }
 
 std::vector<float> Training::state(std::span<const float> followed_by) {
-  fetch_state(model_);
-  std::vector<float> state(plan_.elements + followed_by.size());
+  const auto stream = [&](const ValueSink& sink) {
+    read_state(sink);
+    sink(followed_by);
+  };
+  return collected(stream, plan_.elements + followed_by.size());
+}
+
+// The state has the parameters of all fragments, then their buffers, then their optimizer state.
+void Training::read_state(const ValueSink& sink) {
+  std::vector<StateParts<std::span<const float>>> sound;
   for (Fragment& fragment : fragments_) {
-    const auto parts = sound_state_of(fragment);
-    for (std::size_t i = 0; i < parts.size(); ++i) {
-      std::ranges::copy(parts.at(i), std::span(state).subspan(fragment.ranges.at(i).begin).begin());
-    }
+    fetch_state(fragment.model);
+    sink(sound.emplace_back(sound_state_of(fragment))[0]);
   }
-  std::ranges::copy(followed_by, std::span(state).subspan(plan_.elements).begin());
-  return state;
+  for (const auto& parts : sound) sink(parts[1]);
+  const bool must_fetch = fragments_.size() > 1 && !has_replicas();
+  for (const Fragment& fragment : fragments_) {
+    const std::span<const float> optimizer_state = sound[fragment.index][2];
+    if (must_fetch) fragment.model.fetch(fragment.model.optimizer_state);
+    sink(optimizer_state);
+    give_zeros(fragment.ranges[2].size() - optimizer_state.size(), sink);
+  }
 }
 
 // Copies the parts that no step has settled.
@@ -112,25 +135,35 @@ PartialPeriod Training::partial_period() {
   PartialPeriod period;
   period.steps = under_way_ && under_way_->takes_work ? plan_.period : steps_since_;
   if (!has_replicas()) return period;
-  model_.fetch(model_.parameters);
   for (Fragment& fragment : fragments_) {
+    fragment.model.fetch(fragment.model.parameters);
+    if (!all_finite(fragment.model.parameters)) return {};
     const LocalWork work = work_in_no_average(fragment);
     if (fragment.lineage.is_far_out(update_of(fragment, work), plan_.outlier_factor)) return {};
     period.samples = std::max(period.samples, work.samples);
   }
-  if (period.samples == 0) return {};
-  period.parameters.assign(model_.parameters.begin(), model_.parameters.end());
-  return period;
+  return period.samples > 0 ? period : PartialPeriod();
 }
 
-void Training::continue_period(const PartialPeriod& period) {
+void Training::read_parameters(const ValueSink& sink) {
+  for (const Fragment& fragment : fragments_) {
+    fragment.model.fetch(fragment.model.parameters);
+    sink(fragment.model.parameters);
+  }
+}
+
+void Training::continue_period(const PartialPeriod& period, std::span<const float> parameters) {
   steps_since_ = period.steps;
-  if (period.parameters.size() != model_.parameters.size()) return;
-  std::ranges::copy(period.parameters, model_.parameters.begin());
-  model_.store(model_.parameters);
+  if (parameters.size() != model_.parameters.size()) return;
   // A fragment has up to a whole period of work, however recent the last step was.
   const std::uint64_t batches = fragments_.size() > 1 ? plan_.period : period.steps;
-  for (Fragment& fragment : fragments_) fragment.waiting = {period.samples, batches};
+  for (Fragment& fragment : fragments_) {
+    const std::span<float> own = fragment.model.parameters;
+    fragment.model.fetch(own);
+    std::ranges::copy(parameters.subspan(fragment.ranges[0].begin, own.size()), own.begin());
+    fragment.model.store(own);
+    fragment.waiting = {period.samples, batches};
+  }
 }
 
 void Training::take_up(const RunState& downloaded) {
@@ -141,9 +174,11 @@ void Training::take_up(const RunState& downloaded) {
 void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing,
                           double work) {
   MOSHPIT_ASSERT(!under_way_ && state.size() == plan_.elements);
-  fetch_state(model_);
+  model_.fetch(model_.statistics);  // as a whole, because the model may interpret them
   steps_begun_ = std::max(steps_begun_, step);
   for (Fragment& fragment : fragments_) {
+    const std::array own{fragment.model.parameters, fragment.model.optimizer_state};
+    std::ranges::for_each(own, fragment.model.fetch);
     const auto parts = state_to_change(fragment);
     for (std::size_t i = 0; i < parts.size(); ++i) {
       const Range range = fragment.ranges.at(i);
@@ -158,8 +193,9 @@ void Training::load_state(std::span<const float> state, std::uint64_t step, Stan
     fragment.has_final_state = is_final_step(step) && standing != Standing::newcomer;
     fragment.steps_lacking =
         turns_of(plan_, fragment.index, steps_begun_) - turns_of(plan_, fragment.index, step);
+    std::ranges::for_each(own, fragment.model.store);
   }
-  store_state(model_);
+  model_.store(model_.statistics);
   buffers_.note();
 }
 

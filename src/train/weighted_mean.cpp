@@ -9,23 +9,27 @@
 namespace moshpit {
 
 bool WeightedMean::add(std::span<const float> vector, double samples) {
-  MOSHPIT_ASSERT(vector.size() == sum_.size() && samples >= 0);
+  MOSHPIT_ASSERT(vector.size() == elements_ && samples >= 0);
   if (!all_finite(vector)) return false;
-  for (std::size_t i = 0; i < sum_.size(); ++i) sum_[i] += samples * vector[i];
+  if (samples == 0) return true;
   samples_ += samples;
+  if (mean_.empty()) {
+    mean_.assign(vector.begin(), vector.end());
+    return true;
+  }
+  const double share = samples / samples_;
+  for (std::size_t i = 0; i < elements_; ++i) {
+    mean_[i] = static_cast<float>((1 - share) * mean_[i] + share * vector[i]);
+  }
   return true;
 }
 
-double WeightedMean::norm() const { return samples_ > 0 ? norm_of(sum_) / samples_ : 0; }
+double WeightedMean::norm() const { return norm_of(mean_); }
 
 void WeightedMean::take(std::span<float> mean) {
-  MOSHPIT_ASSERT(mean.size() == sum_.size());
-  const double scale = samples_ > 0 ? 1 / samples_ : 0;
-  for (std::size_t i = 0; i < sum_.size(); ++i) {
-    mean[i] = static_cast<float>(scale * sum_[i]);
-  }
-  std::ranges::fill(sum_, 0.0);
-  samples_ = 0;
+  MOSHPIT_ASSERT(mean.size() == elements_);
+  std::fill(std::ranges::copy(mean_, mean.begin()).out, mean.end(), 0.0F);
+  *this = WeightedMean(elements_);
 }
 
 }  // namespace moshpit

@@ -1,6 +1,7 @@
 // WeightedMean: vectors of one length, as gradients of batches, weighted by the samples behind
 // them, until somebody takes their mean. Unequal batches count by what they hold, so that the mean
-// is that of one large batch. Summed in double precision. Pure.
+// is that of one large batch. It is a running mean, which cannot overflow, and it
+// takes memory only while it holds something. Pure.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +12,7 @@ namespace moshpit {
 
 class WeightedMean {
  public:
-  explicit WeightedMean(std::size_t elements) : sum_(elements) {}
+  explicit WeightedMean(std::size_t elements) : elements_(elements) {}
 
   // `vector` stands for so many samples. False, and nothing is added, if one of its values is not
   // finite.
@@ -24,7 +25,8 @@ class WeightedMean {
   void take(std::span<float> mean);
 
  private:
-  std::vector<double> sum_;
+  std::size_t elements_;
+  std::vector<float> mean_;
   double samples_ = 0;
 };
 

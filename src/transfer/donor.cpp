@@ -39,6 +39,12 @@ constexpr std::size_t waiting_limit = 64;
 constexpr Duration record_renewed = 20s;
 constexpr std::size_t enough_records = 64;
 
+Bytes encoded_piece(const HashedState& state, std::uint32_t piece) {
+  Bytes bytes = encode_piece(piece, state.piece(piece));
+  state.done_with(piece);
+  return bytes;
+}
+
 }  // namespace
 
 Donor::Donor(Network& network, Directory& directory, DirectoryKey key)
@@ -62,6 +68,21 @@ std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state, dou
   let_go();
   offers_something_.set();
   return std::exchange(unneeded_, {});
+}
+
+std::vector<Values> Donor::outdated_parts() const {
+  std::vector<Values> parts;
+  for (std::size_t i = 0; i + 1 < states_.size(); ++i) {
+    for (Values& part : states_[i].content.parts_not_in(states_.back().content)) {
+      if (std::ranges::count(parts, part.data(), &Values::data) > 0) continue;
+      parts.push_back(std::move(part));
+    }
+  }
+  return parts;
+}
+
+void Donor::replace(const Values& part, const Values& copy) {
+  for (State& state : states_) state.content.replace(part, copy);
 }
 
 Time Donor::State::needed_until() const {
@@ -187,7 +208,7 @@ Task<Bytes> Donor::piece(PeerId to, PieceQuestion question) {
   const bool drained = co_await network_.drained(to, queued_at_most, limit);
   if (!drained || !has(question, to)) co_return Bytes();
   const State* state = find(question.state, to);
-  co_return encode_piece(question.piece, state->content.piece(question.piece));
+  co_return encoded_piece(state->content, question.piece);
 }
 
 bool Donor::has(const PieceQuestion& question, const PeerId& taker) {

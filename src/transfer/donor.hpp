@@ -36,6 +36,10 @@ class Donor final : public Service {
   // loop's thread would hear nobody: it is for the caller's.
   std::vector<HashedState> offer(std::uint64_t step, HashedState state, double work = 0);
 
+  // What only the states before the newest keep in main memory, and how to move it elsewhere.
+  std::vector<Values> outdated_parts() const;
+  void replace(const Values& part, const Values& copy);
+
   // Requires: something was offered.
   const StateOffer& newest() const { return states_.back().offer; }
 

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/assert.hpp"
+#include "base/spill_file.hpp"
 #include "wire/state_pieces.hpp"
 
 namespace moshpit {
@@ -22,6 +23,7 @@ HashedState::HashedState(std::vector<Values> parts, const std::optional<HashedSt
     join_piece(i);
     const bool is_known = is_comparable && before->piece(i).data() == piece(i).data();
     digests_.push_back(is_known ? before->digests_[i] : sha256(piece(i)));
+    if (!is_known) done_with(i);
   }
 }
 
@@ -61,6 +63,29 @@ ByteView HashedState::piece(std::uint64_t piece) const {
   const auto& [begin, values] = *std::prev(parts_.upper_bound(pieces.begin(piece)));
   return std::as_bytes(
       std::span(values).subspan(pieces.begin(piece) - begin, pieces.length(piece)));
+}
+
+void HashedState::done_with(std::uint64_t piece) const {
+  const StatePieces pieces(elements_);
+  const auto& [begin, values] = *std::prev(parts_.upper_bound(pieces.begin(piece)));
+  const std::size_t first = pieces.begin(piece) - begin;
+  SpillFile::unmap(values.part(first, std::min(pieces.length(piece), values.size() - first)));
+}
+
+std::vector<Values> HashedState::parts_not_in(const HashedState& other) const {
+  std::vector<Values> own;
+  for (const auto& [begin, values] : parts_) {
+    const auto same = other.parts_.find(begin);
+    const bool is_shared = same != other.parts_.end() && same->second.data() == values.data();
+    if (!is_shared && !SpillFile::holds(values)) own.push_back(values);
+  }
+  return own;
+}
+
+void HashedState::replace(const Values& part, const Values& copy) {
+  for (auto& [begin, values] : parts_) {
+    if (values.data() == part.data() && values.size() == part.size()) values = copy;
+  }
 }
 
 Digest name_of_state(std::uint64_t step, std::uint64_t elements, std::span<const Digest> digests) {

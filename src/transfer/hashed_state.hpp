@@ -33,6 +33,13 @@ class HashedState {
   std::vector<Digest> digests_from(std::uint64_t first) const;
   // Requires: piece < digests().size().
   ByteView piece(std::uint64_t piece) const;
+  // To be called after reading a piece, which may lie in a file.
+  void done_with(std::uint64_t piece) const;
+
+  // Its parts that lie in main memory, and that the other state does not share.
+  std::vector<Values> parts_not_in(const HashedState& other) const;
+  // Requires: `copy` has the values of `part`, which this state may not have.
+  void replace(const Values& part, const Values& copy);
 
  private:
   HashedState(std::vector<Values> parts, const std::optional<HashedState>& before,

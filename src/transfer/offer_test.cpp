@@ -4,6 +4,8 @@
 #include <stop_token>
 #include <vector>
 
+#include "base/shared_draft.hpp"
+#include "base/spill_file.hpp"
 #include "moshpit/moshpit.hpp"
 #include "transfer/hashed_state.hpp"
 
@@ -38,6 +40,42 @@ TEST(Offer, AStateInPartsIsTheSameState) {
   all[5] = -1;
   parts[0] = Values(all).part(0, 9'000);
   EXPECT_EQ(HashedState::unless_stopped(parts, first, {})->digests(), HashedState(all).digests());
+}
+
+TEST(Offer, OnlyWhatAnOlderStateAloneHoldsIsMovedToAFile) {
+  const Values shared = state_of(1, 50'000).values;
+  const Values outdated = state_of(2, 50'000).values;
+  auto older = HashedState::unless_stopped({shared, outdated}, {}, {}).value();
+  const auto newer = HashedState::unless_stopped({shared, state_of(3, 50'000).values}, older, {});
+  const std::vector<Values> parts = older.parts_not_in(*newer);
+  ASSERT_EQ(parts.size(), 1U);
+  EXPECT_EQ(parts[0].data(), outdated.data());
+  older.replace(outdated, SpillFile::write(outdated.size(), stream_of(outdated)).value());
+  EXPECT_TRUE(older.parts_not_in(*newer).empty());
+  for (std::size_t i = 0; i < older.digests().size(); ++i) {
+    EXPECT_EQ(sha256(older.piece(i)), older.digests()[i]);
+    older.done_with(i);
+  }
+}
+
+TEST(Offer, AStateThatALatePeerHasBegunWithLeavesMainMemory) {
+  RunPlan plan = long_plan();
+  plan.elements = SpillFile::smallest_state;
+  auto donor = Peer::start_run(plan, {}, 5).value();
+  PeerOptions slow;
+  slow.bandwidth = BandwidthLimit::parse("1M/1M").value();
+  auto late = Peer::join_run(donor.invite(), "", 0, slow).value();
+  const RunState first = state_of(5, plan.elements);
+  ASSERT_TRUE(donor.offer_state(first));
+  do {
+    ASSERT_FALSE(late.download_state(200ms));
+  } while (late.snapshot().download.value_or(DownloadProgress()).bytes == 0);
+  ASSERT_TRUE(donor.offer_state(state_of(6, plan.elements)));
+  EXPECT_TRUE(SharedDraft::is_free(first.values));
+  const std::uint64_t before = late.snapshot().download->bytes;
+  while (late.snapshot().download->bytes < before + 1'500'000)
+    EXPECT_FALSE(late.download_state(1s));
+  EXPECT_EQ(late.snapshot().download->step, 5U);
 }
 
 TEST(Offer, ALatePeerGetsWhatWasOfferedWithoutWaiting) {

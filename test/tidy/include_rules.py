@@ -48,7 +48,10 @@ LIBRARIES = [
      r"(unistd|fcntl|signal|poll|netdb|ifaddrs|termios|pthread|sched|stdlib)\.h$",
      # system_files.cpp: the C++ library has no fsync, and a checkpoint is nothing without.
      # entropy.cpp: OpenSSL gives no random bytes where it may only use FIPS 140.
-     r"src/(loop|net)/.*\.cpp$|src/checkpoint/system_files\.cpp$|src/base/entropy\.cpp$|"
+     # spill_file.cpp, shared_draft.cpp: nor has it mapped files and huge pages.
+     # door.cpp: nor has it thread priorities.
+     r"src/(loop|net)/.*\.cpp$|src/checkpoint/system_files\.cpp$|src/peer/door\.cpp$|"
+     r"src/base/(entropy|spill_file|shared_draft)\.cpp$|"
      + PROGRAMS),
 ]
 

@@ -1,0 +1,25 @@
+// RunningSha256: the digest of bytes that come in pieces. It equals sha256() of them all. Pure.
+#pragma once
+
+#include <memory>
+
+#include "base/bytes.hpp"
+#include "base/hash.hpp"
+
+struct evp_md_ctx_st;
+
+namespace moshpit {
+
+class RunningSha256 {
+ public:
+  RunningSha256();
+
+  void add(ByteView bytes);
+  // Once, at the end.
+  Digest finish();
+
+ private:
+  std::unique_ptr<evp_md_ctx_st, void (*)(evp_md_ctx_st*)> context_;
+};
+
+}  // namespace moshpit

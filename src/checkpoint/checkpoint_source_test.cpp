@@ -1,0 +1,92 @@
+#include "checkpoint/checkpoint_source.hpp"
+
+#include <cstdlib>
+#include <filesystem>
+#include <gtest/gtest.h>
+#include <iterator>
+#include <limits>
+#include <string>
+
+#include "checkpoint/checkpoint_folder.hpp"
+
+namespace moshpit {
+namespace {
+
+class StreamedCheckpoint : public testing::Test {
+ protected:
+  void SetUp() override {
+    folder_ = testing::TempDir() + "moshpit-streamed-XXXXXX";
+    ASSERT_NE(mkdtemp(folder_.data()), nullptr);
+    checkpoint_.plan.elements = 5;
+    checkpoint_.notes = {{parameters_note, "3"}};
+    checkpoint_.sections = {{state_section, {1, -2, 7, 9, 0}}, {"other", {100}}};
+  }
+  void TearDown() override { std::filesystem::remove_all(folder_); }
+
+  Checkpoint& checkpoint() { return checkpoint_; }
+
+  // Gives the state in pieces of 2, 2 and 1 values.
+  CheckpointSource in_pieces() {
+    CheckpointSource source = source_of(checkpoint_);
+    source.streams[0] = [this](const ValueSink& sink) {
+      const std::span<const float> state = checkpoint_.sections[0].values;
+      for (const auto piece : {state.first(2), state.subspan(2, 2), state.last(1)}) sink(piece);
+    };
+    return source;
+  }
+
+  Result<std::string> save(const CheckpointSource& source) {
+    return CheckpointFolder(files_, folder_).save(source, 2);
+  }
+
+  // Saves two steps, and then expects that the source neither is saved nor removes one of them.
+  void expect_refused(CheckpointSource source, ErrorCode code) {
+    for (const std::uint64_t step : {1U, 2U}) {
+      CheckpointSource good = in_pieces();
+      good.head.step = step;
+      ASSERT_TRUE(save(good));
+    }
+    source.head.step = 3;
+    const auto saved = save(source);
+    ASSERT_FALSE(saved);
+    EXPECT_EQ(saved.error().code(), code);
+    EXPECT_EQ(std::distance(std::filesystem::directory_iterator(folder_), {}), 2);
+    EXPECT_EQ(load_newest_checkpoint(folder_).value().checkpoint.step, 2U);
+  }
+
+ private:
+  SystemFiles files_;
+  std::string folder_;
+  Checkpoint checkpoint_;
+};
+
+TEST_F(StreamedCheckpoint, IsTheSameAsAWholeOne) {
+  EXPECT_EQ(load_checkpoint(save(in_pieces()).value()).value(), checkpoint());
+  EXPECT_EQ(collected(in_pieces()), checkpoint());
+  EXPECT_EQ(scan(in_pieces()).measures.size, 7);
+}
+
+TEST_F(StreamedCheckpoint, IsRefusedIfAPieceIsNotFinite) {
+  CheckpointSource source = in_pieces();
+  source.streams[0] = [](const ValueSink& sink) {
+    sink(std::vector{std::numeric_limits<float>::infinity()});
+    sink(std::vector<float>(4));
+  };
+  expect_refused(source, ErrorCode::invalid_argument);
+}
+
+TEST_F(StreamedCheckpoint, IsRefusedIfItChangesDuringTheSave) {
+  CheckpointSource source = in_pieces();
+  float reads = 0;
+  source.streams[1] = [&](const ValueSink& sink) { sink(std::vector{++reads}); };
+  expect_refused(source, ErrorCode::cancelled);
+}
+
+TEST_F(StreamedCheckpoint, IsRefusedIfTheModelCouldNotBeRead) {
+  CheckpointSource source = in_pieces();
+  source.has_failed = [] { return true; };
+  expect_refused(source, ErrorCode::cancelled);
+}
+
+}  // namespace
+}  // namespace moshpit
