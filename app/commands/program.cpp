@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "app/options/help.hpp"
+#include "app/options/typed_values.hpp"
 #include "app/options/unknown_words.hpp"
 
 namespace moshpit {
@@ -57,19 +58,17 @@ std::string wrong_type_message(const CLI::App& command, const std::string& text)
   const std::string type = split_at(option->get_type_name(), ":").first;
   const char* needed = "another value";
   if (type == "FLOAT") needed = "a number";
-  if (type == "INT") needed = "a whole number, written in digits";
-  if (type == "UINT") needed = "a whole number of at least 0, written in digits";
+  if (type == "INT" || type == "UINT") needed = "a smaller number";  // typed_values.cpp has read it
   if (option->get_items_expected_max() == 0) needed = "true, false or no value";
   return fmt::format("{} needs {}, but got '{}'", name, needed, value);
 }
 
-// CLI11 says "--steps: Value 1e3 not in range 1 to 8", and gives real bounds a decimal point.
+// CLI11 says "--steps: Value 9 not in range 1 to 8", and gives real bounds a decimal point.
 std::string wrong_range_message(const std::string& text) {
   const auto [name, rest] = split_at(text, ": Value ");
   const auto [value, range] = split_at(rest, " not in range ");
   if (range.empty() || range.find('.') != std::string::npos) return text;
-  return fmt::format("{} needs a whole number from {}, written in digits, but got '{}'", name,
-                     range, value);
+  return fmt::format("{} needs a whole number from {}, but got '{}'", name, range, value);
 }
 
 // If only one option of the command takes a value, the argument was probably meant for it.
@@ -115,6 +114,7 @@ int run_program(CLI::App& program, Layers& layers, std::vector<std::string> give
   program.set_version_flag("--version", program.get_name() + " " MOSHPIT_VERSION);
   program.require_subcommand(1);
   format_help(program);
+  read_values_as_typed(program);
   program.failure_message([&layers](const CLI::App* app, const CLI::Error& error) {
     const std::string sentence = layers.with_source(in_plain_words(*app, error));
     const bool is_complete = sentence.ends_with('.') || sentence.ends_with('?');

@@ -10,6 +10,8 @@
 
 #include "app/options/aliases.hpp"
 #include "app/options/settings_file.hpp"
+#include "base/typed_path.hpp"
+#include "base/typed_text.hpp"
 
 namespace moshpit {
 namespace {
@@ -94,7 +96,7 @@ std::string file_in(const std::vector<std::string>& arguments, std::size_t named
     if (is_file(one)) return one;
   }
   const char* const variable = std::getenv("MOSHPIT_CONFIG");
-  return variable != nullptr ? variable : "";
+  return variable != nullptr ? std::string(unquoted(variable)) : "";
 }
 
 // One file may serve `moshpit run` and everybody who joins: what only the one command knows is no
@@ -141,8 +143,9 @@ Layer in_environment(const CLI::App& command) {
     const std::string& name = option->get_lnames().front();
     for (const std::string& spelling : option->get_lnames()) {
       const std::string variable = variable_of(spelling);
-      const char* const value = std::getenv(variable.c_str());
-      if (value == nullptr || *value == 0) continue;
+      const char* const text = std::getenv(variable.c_str());
+      const std::string value(unquoted(text == nullptr ? "" : text));
+      if (value.empty()) continue;
       const Setting& first = layer.try_emplace(name, Setting{value, variable}).first->second;
       require_same_value("", {first.source, first.value}, {variable, value});
     }
@@ -152,7 +155,9 @@ Layer in_environment(const CLI::App& command) {
 
 Layer in_file(const CLI::App& program, const std::string& file) {
   if (file.empty()) return {};
-  const auto read = read_settings(file);
+  const auto path = typed_path(file);
+  if (!path) throw CLI::ValidationError(path.error().message());
+  const auto read = read_settings(*path);
   if (!read) throw CLI::ValidationError(read.error().message());
   Layer layer;
   for (const auto& [name, value] : *read) {

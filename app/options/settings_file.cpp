@@ -1,11 +1,15 @@
 #include "app/options/settings_file.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <fmt/format.h>
 #include <optional>
 #include <system_error>
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
+
+#include "base/typed_text.hpp"
+#include "models/data/whole_file.hpp"
 
 namespace moshpit {
 namespace {
@@ -19,6 +23,13 @@ std::optional<std::string> text_of(const Value& value) {
   return std::nullopt;
 }
 
+// Python spells min-peers as min_peers.
+std::string option_for_key(std::string_view key) {
+  std::string name = lower_case(key);
+  std::ranges::replace(name, '_', '-');
+  return name;
+}
+
 }  // namespace
 
 Result<std::map<std::string, std::string>> read_settings(const std::string& file) {
@@ -26,11 +37,19 @@ Result<std::map<std::string, std::string>> read_settings(const std::string& file
   if (!std::filesystem::is_regular_file(file, unknown)) {
     return Error(ErrorCode::io, "The config file " + file + " does not exist. Check the path.");
   }
-  const toml::parse_result parsed = toml::parse_file(file);
+  const auto bytes = whole_file(file);
+  if (!bytes) {
+    return Error(ErrorCode::io,
+                 "The config file " + file + " cannot be read. Check its permissions.");
+  }
+  const std::string content = decoded_text(*bytes);
+  const toml::parse_result parsed = toml::parse(std::string_view(content));
   if (!parsed) {
     const auto line = parsed.error().source().begin.line;
     return Error(ErrorCode::bad_data,
-                 fmt::format("{}, line {}: {}.", file, line, parsed.error().description()));
+                 fmt::format("{}, line {}: {}. Write lines such as lr = 0.1 or grid = \"3x3\", "
+                             "and save the file as UTF-8.",
+                             file, line, parsed.error().description()));
   }
   std::map<std::string, std::string> values;
   for (const auto& [key, value] : parsed.table()) {
@@ -47,7 +66,11 @@ Result<std::map<std::string, std::string>> read_settings(const std::string& file
                    fmt::format("{}: '{}' must be a string, a number or a boolean.", file,
                                std::string(key.str())));
     }
-    values[std::string(key.str())] = *text;
+    const std::string name = option_for_key(key.str());
+    if (!values.emplace(name, *text).second) {
+      return Error(ErrorCode::bad_data,
+                   fmt::format("{}: '{}' is set twice, in two spellings. Keep one.", file, name));
+    }
   }
   return values;
 }

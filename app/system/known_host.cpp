@@ -2,12 +2,12 @@
 
 #include <netdb.h>
 
-#include "base/address.hpp"
+#include "base/typed_address.hpp"
 
 namespace moshpit {
 
 bool is_known_host(const std::string& address) {
-  const auto parsed = Address::parse(address);
+  const auto parsed = typed_address(address);
   addrinfo* found = nullptr;
   if (!parsed || ::getaddrinfo(parsed->host.c_str(), nullptr, nullptr, &found) != 0) return false;
   ::freeaddrinfo(found);

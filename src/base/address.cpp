@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "base/typed_text.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -9,12 +11,9 @@ namespace {
 constexpr std::size_t host_limit = 253;
 
 Error malformed(std::string_view text) {
-  std::string shown(text.substr(0, 80));
-  for (char& c : shown) {
-    if (c < ' ' || c > '~') c = '?';  // it may come from anywhere and end on a terminal
-  }
   return Error(ErrorCode::invalid_argument,
-               "'" + shown + "' is not an address: write HOST:PORT, such as 192.0.2.7:4000 or " +
+               "'" + printable(text) +
+                   "' is not an address: write HOST:PORT, such as 192.0.2.7:4000 or " +
                    "[2001:db8::7]:4000.");
 }
 

@@ -1,31 +1,32 @@
 #include "moshpit/bandwidth_limit.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <fmt/format.h>
-#include <optional>
+#include <string>
+
+#include "base/typed_number.hpp"
+#include "base/typed_text.hpp"
 
 namespace moshpit {
 namespace {
 
 constexpr std::uint64_t largest = 1'000'000'000'000;
 
-std::optional<std::uint64_t> factor_of(std::string_view suffix) {
-  if (suffix.empty()) return 1;
-  if (suffix == "K" || suffix == "k") return 1'000;
-  if (suffix == "M" || suffix == "m") return 1'000'000;
-  if (suffix == "G" || suffix == "g") return 1'000'000'000;
-  return std::nullopt;
+// The slash between UP and DOWN, as opposed to that of "MB/s".
+std::size_t dividing_slash(std::string_view text) {
+  const std::string lower = lower_case(text);
+  std::size_t slash = lower.find('/');
+  while (slash != std::string::npos && lower[slash + 1] == 's') slash = lower.find('/', slash + 1);
+  return slash;
 }
 
-std::optional<std::uint64_t> parse_rate(std::string_view text) {
-  std::uint64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  const auto factor = factor_of(std::string_view(stop, static_cast<std::size_t>(end - stop)));
-  if (error != std::errc() || !factor || number > largest / *factor) return std::nullopt;
-  const std::uint64_t rate = number * *factor;
-  return rate;
+Result<std::uint64_t> parse_rate(std::string_view text) {
+  const auto wrong = [](const std::string& why) { return Error(ErrorCode::invalid_argument, why); };
+  if (trimmed(text).empty()) return wrong("a rate is missing");
+  auto rate = typed_rate(text);
+  if (!rate || *rate == 0 || (*rate >= BandwidthLimit::least && *rate <= largest)) return rate;
+  return wrong(fmt::format("a rate must be from {}K to {}G bytes per second, but one is {}",
+                           BandwidthLimit::least / 1000, largest / 1'000'000'000, *rate));
 }
 
 }  // namespace
@@ -39,16 +40,15 @@ std::uint64_t BandwidthLimit::slower() const {
 }
 
 Result<BandwidthLimit> BandwidthLimit::parse(std::string_view text) {
-  const std::size_t slash = text.find('/');
-  if (slash != std::string_view::npos) {
-    const auto up = parse_rate(text.substr(0, slash));
-    const auto down = parse_rate(text.substr(slash + 1));
-    if (up && down && BandwidthLimit{*up, *down}.is_usable()) return BandwidthLimit{*up, *down};
-  }
+  text = unquoted(text);
+  const std::size_t slash = dividing_slash(text);
+  const auto up = parse_rate(text.substr(0, slash));
+  const auto down = slash == std::string_view::npos ? up : parse_rate(text.substr(slash + 1));
+  if (up && down) return BandwidthLimit{*up, *down};
   return Error(ErrorCode::invalid_argument,
-               fmt::format("The bandwidth limit '{}' is invalid: write UP/DOWN in bytes per "
-                           "second, such as 10M/50M. Each must be at least {}K, or 0 for no limit.",
-                           text, BandwidthLimit::least / 1000));
+               fmt::format("The bandwidth limit '{}' is invalid: {}. Write UP/DOWN, such as "
+                           "10M/50M, or one rate for both. 0 means no limit.",
+                           printable(text), (up ? down : up).error().message()));
 }
 
 }  // namespace moshpit

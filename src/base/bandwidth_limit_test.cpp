@@ -11,6 +11,14 @@ TEST(BandwidthLimit, IsReadInThousands) {
   EXPECT_EQ(BandwidthLimit::parse("0/100000").value(), (BandwidthLimit{0, 100'000}));
 }
 
+TEST(BandwidthLimit, TakesUnitsAndOneRateForBoth) {
+  const BandwidthLimit both{12'500'000, 12'500'000};
+  for (const char* text : {"12.5M", "12.5 MB/s", "100Mbit/s/12.5MB/s", " 100 Mbps / 1.25e7\r\n"}) {
+    EXPECT_EQ(BandwidthLimit::parse(text).value(), both) << text;
+  }
+  EXPECT_EQ(BandwidthLimit::parse("0").value(), BandwidthLimit());
+}
+
 TEST(BandwidthLimit, TheSlowerOneIsOfThoseThereAre) {
   EXPECT_EQ((BandwidthLimit{5, 3}.slower()), 3u);
   EXPECT_EQ((BandwidthLimit{0, 3}.slower()), 3u);
@@ -19,8 +27,8 @@ TEST(BandwidthLimit, TheSlowerOneIsOfThoseThereAre) {
 }
 
 TEST(BandwidthLimit, AnythingElseIsRefusedInASentence) {
-  for (const char* text : {"", "10M", "10M/", "/10M", "10M/50M/1M", "-1M/1M", "1.5M/1M", "10 M/1M",
-                           "10MB/1M", "63K/1M", "99999999999999999999/0", "2000G/0", "up/down"}) {
+  for (const char* text : {"", "10M/", "/10M", "10M/50M/1M", "-1M/1M", "1,5M/1M", "0.1", "10/50M",
+                           "10mb", "63K/1M", "99999999999999999999/0", "2000G/0", "up/down"}) {
     const auto limit = BandwidthLimit::parse(text);
     ASSERT_FALSE(limit.ok()) << text;
     EXPECT_EQ(limit.error().code(), ErrorCode::invalid_argument);

@@ -8,7 +8,8 @@
 #include <unistd.h>
 
 #include "base/spill_file.hpp"
-#include "net/listen_address.hpp"
+#include "base/typed_path.hpp"
+#include "peer/option_checks.hpp"
 
 namespace moshpit {
 namespace {
@@ -26,47 +27,11 @@ constexpr std::size_t worth_a_thread = 64 * 1024;
 constexpr int hashing_niceness = 10;
 
 Result<Identity> open_identity(const std::string& path) {
-  if (!path.empty()) return Identity::load_or_create(path);
+  const auto file = typed_path(path);
+  if (!file) return file.error();
+  if (!file->empty()) return Identity::load_or_create(*file);
   if (const auto usable = Identity::check_system(); !usable) return usable.error();
   return Identity::ephemeral();
-}
-
-Result<std::optional<Address>> listening_address(const PeerOptions& options) {
-  if (options.outbound_only) return std::optional<Address>();
-  auto address = Address::parse(options.listen);
-  if (!address) return address.error();
-  return std::optional<Address>(*std::move(address));
-}
-
-// Of wildcards only: [::] hears all that 0.0.0.0 does, and before a single address there may be a
-// proxy that speaks IPv6.
-bool misses_ipv6(const Address& listen, const Address& advertised) {
-  const auto is_ipv6 = [](const Address& address) { return address.text().starts_with('['); };
-  return is_wildcard(listen.host) && !is_ipv6(listen) && is_ipv6(advertised);
-}
-
-// Where others dial first. Requires: it listens, unless it accepts no connections.
-Result<std::optional<Address>> advertised_address(const PeerOptions& options,
-                                                  const std::optional<Address>& listen) {
-  if (options.advertise.empty()) return std::optional<Address>();
-  if (options.outbound_only) {
-    return Error(ErrorCode::invalid_argument,
-                 "An outbound-only peer has no address to advertise: use either --outbound-only or "
-                 "--advertise.");
-  }
-  auto address = Address::parse(options.advertise);
-  if (!address) return address.error();
-  if (address->port == 0 || is_wildcard(address->host)) {
-    return Error(ErrorCode::invalid_argument, "Other peers cannot connect to " + address->text() +
-                                                  ": advertise this peer's public host and port.");
-  }
-  if (misses_ipv6(*listen, *address)) {
-    return Error(ErrorCode::invalid_argument,
-                 "Other peers could not reach this peer at " + address->text() + ", as " +
-                     listen->text() + " accepts IPv4 only: listen on " +
-                     Address{"::", listen->port}.text() + ", which accepts both IPv6 and IPv4.");
-  }
-  return std::optional<Address>(*std::move(address));
 }
 
 Error out_of_means(const std::error_code& reason) {

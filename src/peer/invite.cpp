@@ -5,6 +5,7 @@
 #include "base/address.hpp"
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "peer/pasted_invite.hpp"
 
 namespace moshpit {
 namespace {
@@ -104,7 +105,9 @@ std::string Invite::text() const {
   return std::string(prefix) + to_base64(payload);
 }
 
-Result<Invite> Invite::parse(std::string_view text) {
+namespace {
+
+Result<Invite> parse_exactly(std::string_view text) {
   if (!text.starts_with(prefix)) return not_an_invite();
   const auto bytes = from_base64(text.substr(prefix.size()));
   if (!bytes || bytes->size() < checksum_size) return not_an_invite();
@@ -114,6 +117,30 @@ Result<Invite> Invite::parse(std::string_view text) {
   auto invite = intact ? read_payload(payload) : std::nullopt;
   if (!invite) return not_an_invite();
   return *std::move(invite);
+}
+
+Result<Invite> parse_pasted(const PastedInvite& pasted) {
+  for (const std::size_t end : pasted.ends) {
+    if (auto invite = parse_exactly(std::string_view(pasted.text).substr(0, end))) return invite;
+  }
+  return not_an_invite();
+}
+
+}  // namespace
+
+Result<Invite> Invite::parse(std::string_view text) {
+  std::optional<Invite> found;
+  for (const PastedInvite& pasted : invites_pasted_in(text)) {
+    auto invite = parse_pasted(pasted);
+    if (!invite) continue;
+    if (found && (found->run != invite->run || found->secret != invite->secret)) {
+      return Error(ErrorCode::invalid_argument,
+                   "The text contains the invites of several runs: pass only one of them.");
+    }
+    found = *std::move(invite);
+  }
+  if (!found) return not_an_invite();
+  return *std::move(found);
 }
 
 }  // namespace moshpit

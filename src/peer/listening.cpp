@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/address.hpp"
+#include "base/typed_address.hpp"
 
 namespace moshpit {
 namespace {
@@ -25,11 +26,15 @@ Reach reach_of(const Invite& invite) {
 }
 
 std::string where_to_listen(const PeerOptions& options, const Invite* joins) {
-  if (!options.listen.empty()) return options.listen;
   const bool meets_ipv6 = joins && names_ipv6(*joins);
-  if (const auto advertised = Address::parse(options.advertise)) {  // a wrong one is told later
-    const bool is_ipv6 = meets_ipv6 || advertised->host.find(':') != std::string::npos;
-    return Address{is_ipv6 ? "::" : "0.0.0.0", advertised->port}.text();
+  const auto listen = typed_address(options.listen);  // wrong ones are told later
+  const auto advertised = typed_address(options.advertise);
+  if (!listen && !options.listen.empty()) return options.listen;
+  if (listen || advertised) {
+    const TypedAddress outside = advertised ? *advertised : TypedAddress();
+    const bool is_ipv6 = meets_ipv6 || outside.host.find(':') != std::string::npos;
+    const TypedAddress given = listen ? *listen : TypedAddress();
+    return given.completed(is_ipv6 ? "::" : "0.0.0.0", outside.port.value_or(0)).text();
   }
   const bool others_dial = joins && !options.observer && reach_of(*joins) != Reach::machine;
   if (!others_dial) return "127.0.0.1:0";

@@ -39,5 +39,12 @@ TEST(Listening, ThatIsWhereItSaysThatItIsReached) {
   EXPECT_EQ(listens({.listen = "127.0.0.1:5", .advertise = "example.org:4000"}), "127.0.0.1:5");
 }
 
+TEST(Listening, CompletesWhatWasLeftOut) {
+  EXPECT_EQ(listens({.listen = "4000"}), "0.0.0.0:4000");
+  EXPECT_EQ(listens({.listen = ":4000", .advertise = "[2001:db8::7]"}), "[::]:4000");
+  EXPECT_EQ(listens({.listen = "127.0.0.1"}), "127.0.0.1:0");
+  EXPECT_EQ(listens({.listen = "10.0.0.5", .advertise = "example.org:4000"}), "10.0.0.5:4000");
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -11,6 +11,7 @@
 #include "net/identity.hpp"
 #include "peer/door.hpp"
 #include "peer/listening.hpp"
+#include "peer/option_checks.hpp"
 #include "wire/plan_check.hpp"
 #include "wire/train_messages.hpp"
 
@@ -39,21 +40,6 @@ Result<std::vector<Address>> parse_addresses(const std::vector<std::string>& tex
     addresses.push_back(*std::move(address));
   }
   return addresses;
-}
-
-std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options) {
-  if (!options.place || *options.place < plan.grid.places()) return std::nullopt;
-  return Error(ErrorCode::invalid_argument, "Place " + std::to_string(*options.place) +
-                                                " is not on the grid " + plan.grid.text() +
-                                                ": choose one from 0 to " +
-                                                std::to_string(plan.grid.places() - 1) + ".");
-}
-
-std::optional<Error> check_entrance(const PeerOptions& options) {
-  if (!options.outbound_only || !options.advertise.empty()) return std::nullopt;
-  return Error(ErrorCode::invalid_argument,
-               "The first peer of a run cannot be outbound-only, because no other peer could join "
-               "it: start the run on a reachable machine, and join it from this one.");
 }
 
 std::optional<Error> check_length(const RunPlan& plan, std::uint64_t given) {

@@ -118,7 +118,7 @@ class AllReduce(unittest.TestCase):
 
     def test_wrong_words(self):
         for words in (["--against", "nccl"], ["--peers", "1"], ["--bytes", "3"], ["--rounds", "0"],
-                      ["--bandwidth-limit", "10M"], ["--bandwidth-limit", "1K/1K"]):
+                      ["--bandwidth-limit", "10M/"], ["--bandwidth-limit", "1K/1K"]):
             result = run(*words)
             self.assertNotEqual(result.returncode, 0)
             self.assertEqual(len(result.stderr.strip().splitlines()), 1, result.stderr)

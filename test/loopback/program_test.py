@@ -204,7 +204,8 @@ class WrongInput(ProgramTest):
     def test_wrong_words(self):
         self.refused(run("runn"), "Unknown command 'runn'")
         self.refused(run("run", "moshpit1:abc"), "That is an invite", "moshpit join")
-        self.refused(run("run", "--steps", "1e3"), "--steps needs a whole number from 1 to", "1e3")
+        self.refused(run("run", "--steps", "0"), "--steps needs a whole number from 1 to", "'0'")
+        self.refused(run("run", "--steps", "1.5"), "--steps: '1.5' is not a whole number")
         self.refused(run("run", "--lr", "fast"), "--lr needs a number, but got 'fast'")
         self.refused(run("run", "--grid", "3", "--group", "3"), "--grid or --group, not both")
         self.refused(run("id", "bad.key"), "Did you mean --identity bad.key?")

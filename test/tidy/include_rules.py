@@ -39,11 +39,11 @@ LIBRARIES = [
     (r"zlib\.h$", r"models/data/"),
     (r"pybind11/", r"python/"),
     (r"CLI/|nlohmann/", PROGRAMS),
-    (r"httplib.h", r"app/web/"),
     (r"gloo/|mpi\.h$", r"lab/bench/contenders/"),
     (r"toml\+\+/", r"sim/|lab/|app/"),
     (r"mimalloc\.h", r"sim/swarm/"),
     # The operating system.
+    (r"pwd\.h$", r"src/base/typed_path\.cpp$"),  # the home folder of ~USER
     (r"(sys|netinet|arpa|linux)/|net/if\.h$|"
      r"(unistd|fcntl|signal|poll|netdb|ifaddrs|termios|pthread|sched|stdlib)\.h$",
      # system_files.cpp: the C++ library has no fsync, and a checkpoint is nothing without.

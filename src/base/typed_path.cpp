@@ -1,0 +1,83 @@
+#include "base/typed_path.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <filesystem>
+#include <fmt/format.h>
+#include <pwd.h>
+#include <string_view>
+#include <system_error>
+
+namespace moshpit {
+namespace {
+
+// Empty if it is not set.
+std::string environment_value(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());
+  return value == nullptr ? "" : value;
+}
+
+// Empty if there is no such user.
+std::string home_of(const std::string& user) {
+  if (user.empty()) return environment_value("HOME");
+  passwd entry{};
+  passwd* found = nullptr;
+  std::array<char, 16384> strings{};  // what getpwnam_r(3) calls more than enough
+  getpwnam_r(user.c_str(), &entry, strings.data(), strings.size(), &found);
+  return found == nullptr ? "" : found->pw_dir;
+}
+
+Error cannot_expand(const std::string& text, const std::string& reason) {
+  return Error(ErrorCode::invalid_argument,
+               fmt::format("Cannot expand the path '{}': {}. Write the full path.", text, reason));
+}
+
+Result<std::string> with_variables(const std::string& text) {
+  constexpr std::string_view of_a_name = "ABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
+  std::string path;
+  for (std::size_t at = 0; at < text.size();) {
+    const bool has_braces = text.compare(at, 2, "${") == 0;
+    const std::size_t begin = at + (has_braces ? 2 : 1);
+    const std::size_t end = std::min(text.find_first_not_of(of_a_name, begin), text.size());
+    const bool is_name =
+        text[at] == '$' && end > begin && text[begin] > '9' && (!has_braces || text[end] == '}');
+    const std::string name = is_name ? text.substr(begin, end - begin) : "";
+    const std::string value = is_name ? environment_value(name) : "";
+    // A dollar sign can also be part of a file's name.
+    const bool stands_alone = (at == 0 || text[at - 1] == '/') && (text[end] == '/' || !text[end]);
+    if (!value.empty()) {
+      path += value;
+      at = has_braces ? end + 1 : end;
+    } else if (is_name && (has_braces || stands_alone)) {
+      return cannot_expand(text, name + " is not set");
+    } else {
+      path += text[at++];
+    }
+  }
+  return path;
+}
+
+Result<std::string> expanded(const std::string& text) {
+  auto path = with_variables(text);
+  if (!path || !text.starts_with('~')) return path;
+  const std::size_t slash = std::min(path->find('/'), path->size());
+  const std::string user = path->substr(1, slash - 1);
+  const std::string home = home_of(user);
+  if (!home.empty()) return home + path->substr(slash);
+  if (user.empty()) return cannot_expand(text, "HOME is not set");
+  if (slash == path->size()) return path;  // a file name, such as ~draft
+  return cannot_expand(text, "there is no user '" + user + "'");
+}
+
+}  // namespace
+
+Result<std::string> typed_path(const std::string& text) {
+  auto path = expanded(text);
+  std::error_code unknown;
+  const bool is_found = path && std::filesystem::exists(*path, unknown);
+  if (!is_found && std::filesystem::exists(text, unknown)) return text;
+  return path;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,16 @@
+// A path that no shell has expanded, as in a config file or a Python argument. Any thread, while
+// no other one changes the environment.
+#pragma once
+
+#include <string>
+
+#include "moshpit/result.hpp"
+
+namespace moshpit {
+
+// Expands a leading ~ or ~USER, and $NAME or ${NAME} for names in capitals. The path stays as it is
+// if it exists as written and the expanded one does not, so that files stored there are not lost.
+// ErrorCode::invalid_argument if the user or the variable is unknown.
+Result<std::string> typed_path(const std::string& text);
+
+}  // namespace moshpit
