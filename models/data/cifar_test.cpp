@@ -30,7 +30,7 @@ class Cifar : public testing::Test {
     std::ofstream(folder_ / name, std::ios::binary) << bytes;
   }
   void expect_error(const std::string& part, ErrorCode code) {
-    const auto data = read_cifar10(folder_);
+    const auto data = read_cifar(folder_);
     ASSERT_FALSE(data.ok());
     EXPECT_EQ(data.error().code(), code);
     EXPECT_NE(data.error().message().find(part), std::string::npos) << data.error().message();
@@ -40,7 +40,7 @@ class Cifar : public testing::Test {
 };
 
 TEST_F(Cifar, ReadsPlanesAndLabels) {
-  const Dataset data = read_cifar10(folder_).value();
+  const Dataset data = read_cifar(folder_).value();
   EXPECT_EQ(data.shape(), (ImageShape{3, 32, 32}));
   EXPECT_EQ(data.classes, 10u);
   EXPECT_EQ(data.train.labels, (std::vector<Label>{3, 9, 0}));

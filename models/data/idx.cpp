@@ -6,12 +6,13 @@
 #include <cstring>
 #include <fmt/format.h>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
 #include <zlib.h>
+
+#include "models/data/idx_names.hpp"
 
 namespace moshpit {
 namespace {
@@ -57,33 +58,16 @@ Error bad(const IdxFile& file, std::string_view sentence) {
   return Error(ErrorCode::bad_data, fmt::format("{} {}", file.name, sentence));
 }
 
-std::optional<std::filesystem::path> find(const std::filesystem::path& folder,
-                                          const std::string& name) {
-  for (const std::string& candidate : {name, name + ".gz"}) {
-    std::error_code ignored;  // what cannot be looked at is not there
-    if (std::filesystem::is_regular_file(folder / candidate, ignored)) return folder / candidate;
-  }
-  return std::nullopt;
-}
-
-Result<IdxFile> open(const std::filesystem::path& folder, const std::string& name) {
-  const auto path = find(folder, name);
-  if (!path) {
-    return Error(ErrorCode::io,
-                 fmt::format("{} contains neither {} nor {}.gz; give a folder with the dataset's "
-                             "four IDX files, with CIFAR-10's binary files (data_batch_1.bin, ..., "
-                             "test_batch.bin), or with images in train/CLASS/ and val/CLASS/",
-                             folder.string(), name, name));
-  }
+Result<IdxFile> open(const std::filesystem::path& path) {
   std::error_code failure;
-  const std::uint64_t length = std::filesystem::file_size(*path, failure);
-  Gzip stream(failure ? nullptr : gzopen(path->c_str(), "rb"));
+  const std::uint64_t length = std::filesystem::file_size(path, failure);
+  Gzip stream(failure ? nullptr : gzopen(path.c_str(), "rb"));
   if (!stream) {
     const std::string why = failure ? failure.message() : std::strerror(errno);
     return Error(ErrorCode::io,
-                 fmt::format("{} cannot be read ({}); check its permissions", path->string(), why));
+                 fmt::format("{} cannot be read ({}); check its permissions", path.string(), why));
   }
-  return IdxFile{path->string(), length, std::move(stream)};
+  return IdxFile{path.string(), length, std::move(stream)};
 }
 
 // As many bytes as there are, up to `wanted`; fewer only at the end of the file. Memory grows with
@@ -118,13 +102,18 @@ Result<IdxContent> read_header(IdxFile& file, std::uint32_t dimensions) {
                                  header->size(), size));
   }
   const std::uint32_t magic = big_endian(header->data());
-  const std::uint32_t expected = 0x800 + dimensions;  // 08: unsigned bytes
+  // 08: unsigned bytes; 0c: 32-bit integers
+  const std::uint32_t expected = (dimensions == 2 ? 0xc00 : 0x800) + dimensions;
   if (magic != expected) {
     return bad(file, fmt::format("has the magic number {:#010x} instead of {:#010x}; replace it "
                                  "with the IDX file of that name",
                                  magic, expected));
   }
   IdxContent content{file.name, big_endian(header->data() + 4), {1, 1, 1}, {}};
+  if (dimensions == 2) {
+    const std::uint64_t columns = big_endian(header->data() + 8);
+    content.shape.width = 4 * std::min(columns, pixels_limit);
+  }
   if (dimensions == 3) {
     const std::uint64_t rows = big_endian(header->data() + 8);
     const std::uint64_t columns = big_endian(header->data() + 12);
@@ -161,9 +150,8 @@ Result<void> check_claim(const IdxFile& file, const IdxContent& content) {
   return {};
 }
 
-Result<IdxContent> read_content(const std::filesystem::path& folder, const std::string& name,
-                                std::uint32_t dimensions) {
-  auto file = open(folder, name);
+Result<IdxContent> read_content(const std::filesystem::path& path, std::uint32_t dimensions) {
+  auto file = open(path);
   if (!file) return file.error();
   auto content = read_header(*file, dimensions);
   if (!content) return content;
@@ -188,14 +176,42 @@ Result<IdxContent> read_content(const std::filesystem::path& folder, const std::
   return content;
 }
 
-std::size_t classes_in(const Examples& examples) {
-  return std::size_t{*std::ranges::max_element(examples.labels)} + 1;
+// QMNIST has a row of integers for each image, of which the first is the class.
+Result<IdxContent> read_labels(const std::filesystem::path& path) {
+  if (path.filename().string().find("idx2") == std::string::npos) return read_content(path, 1);
+  auto rows = read_content(path, 2);
+  if (!rows) return rows;
+  for (std::size_t i = 0; i < rows->count; ++i) {
+    const std::uint32_t label = big_endian(&rows->bytes[i * rows->shape.width]);
+    if (label > 255) {
+      return Error(ErrorCode::bad_data,
+                   fmt::format("{} has the label {}; download it again", rows->name, label));
+    }
+    rows->bytes[i] = static_cast<std::uint8_t>(label);
+  }
+  rows->bytes.resize(rows->count);
+  return rows;
 }
 
-Result<Examples> read_examples(const std::filesystem::path& folder, const std::string& part) {
-  auto images = read_content(folder, part + "-images-idx3-ubyte", 3);
+void transpose(Examples& examples) {
+  ImageShape& shape = examples.shape;
+  std::vector<std::uint8_t> stored(shape.pixels());
+  for (std::size_t first = 0; first < examples.images.size(); first += stored.size()) {
+    std::copy_n(&examples.images[first], stored.size(), stored.begin());
+    for (std::size_t row = 0; row < shape.height; ++row) {
+      for (std::size_t column = 0; column < shape.width; ++column) {
+        examples.images[first + column * shape.height + row] = stored[row * shape.width + column];
+      }
+    }
+  }
+  std::swap(shape.height, shape.width);
+}
+
+Result<Examples> read_examples(const std::filesystem::path& images_file,
+                               const std::filesystem::path& labels_file) {
+  auto images = read_content(images_file, 3);
   if (!images) return images.error();
-  auto labels = read_content(folder, part + "-labels-idx1-ubyte", 1);
+  auto labels = read_labels(labels_file);
   if (!labels) return labels.error();
   if (images->count != labels->count) {
     return Error(ErrorCode::bad_data,
@@ -210,9 +226,11 @@ Result<Examples> read_examples(const std::filesystem::path& folder, const std::s
 }  // namespace
 
 Result<Dataset> read_idx(const std::filesystem::path& folder) {
-  auto train = read_examples(folder, "train");
+  const auto files = find_idx_files(folder);
+  if (!files) return files.error();
+  auto train = read_examples(files->train_images, files->train_labels);
   if (!train) return train.error();
-  auto test = read_examples(folder, "t10k");
+  auto test = read_examples(files->test_images, files->test_labels);
   if (!test) return test.error();
   if (train->shape != test->shape) {
     return Error(ErrorCode::bad_data,
@@ -221,8 +239,25 @@ Result<Dataset> read_idx(const std::filesystem::path& folder) {
                              folder.string(), train->shape.height, train->shape.width,
                              test->shape.height, test->shape.width));
   }
-  const std::size_t classes = std::max({usual_classes, classes_in(*train), classes_in(*test)});
+  if (files->set.starts_with("emnist")) {
+    transpose(*train);
+    transpose(*test);
+  }
+  const std::size_t classes =
+      std::max(idx_classes_for(train->labels), idx_classes_for(test->labels));
   return Dataset{classes, std::move(*train), std::move(*test)};
+}
+
+Result<std::vector<Label>> read_idx_training_labels(const std::filesystem::path& folder) {
+  const auto files = find_idx_files(folder);
+  if (!files) return files.error();
+  const auto labels = read_labels(files->train_labels);
+  if (!labels) return labels.error();
+  return std::vector<Label>(labels->bytes.begin(), labels->bytes.end());
+}
+
+std::size_t idx_classes_for(const std::vector<Label>& labels) {
+  return std::max(usual_classes, std::size_t{std::ranges::max(labels)} + 1);
 }
 
 }  // namespace moshpit

@@ -1,20 +1,18 @@
 #include "models/data/read.hpp"
 
-#include <system_error>
-
 #include "models/data/cifar.hpp"
+#include "models/data/find_data.hpp"
 #include "models/data/idx.hpp"
 
 namespace moshpit {
 
 Result<Dataset> read_dataset(const std::filesystem::path& folder, const ImageShape& shape,
                              Pictures pictures) {
-  std::error_code ignored;  // what cannot be looked at is not there
-  if (std::filesystem::is_directory(folder / "train", ignored)) {
-    return read_image_folder(folder, shape, pictures);
-  }
-  if (std::filesystem::exists(folder / "data_batch_1.bin", ignored)) return read_cifar10(folder);
-  return read_idx(folder);
+  const auto found = find_dataset(folder);
+  if (!found) return found.error();
+  if (found->format == DataFormat::idx) return read_idx(found->path);
+  if (found->format == DataFormat::cifar) return read_cifar(found->path);
+  return read_image_folder(found->path, shape, pictures);
 }
 
 }  // namespace moshpit

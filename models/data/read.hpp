@@ -14,8 +14,8 @@ namespace moshpit {
 // own. Small ImageNet sets (Tiny ImageNet) are of this shape.
 inline constexpr ImageShape usual_picture{3, 64, 64};
 
-// Pictures if there is a folder train/, CIFAR-10 if there is a data_batch_1.bin, else IDX.
-// Errors: as those readers'. Requires: as read_image_folder().
+// Reads the data set that find_dataset() finds at or below the path.
+// Errors: as that and the readers'. Requires: as read_image_folder().
 Result<Dataset> read_dataset(const std::filesystem::path& folder,
                              const ImageShape& shape = usual_picture,
                              Pictures pictures = Pictures::held);

@@ -5,10 +5,11 @@
 #include <cstring>
 #include <fmt/format.h>
 #include <memory>
-#include <system_error>
+#include <utility>
 #include <zlib.h>
 
-#include "models/data/folder.hpp"
+#include "base/typed_text.hpp"
+#include "models/data/find_data.hpp"
 #include "models/data/sentences.hpp"
 
 namespace moshpit {
@@ -70,37 +71,11 @@ Result<std::string> read_file(const fs::path& path) {
   int status = Z_OK;
   gzerror(stream.get(), &status);
   if (status != Z_OK) return bad(path, "is truncated; download it again");
+  content = decoded_text(std::move(content));
   if (!is_text(content)) {
     return bad(path, "is not UTF-8 text; convert it with iconv, or give a plain text file");
   }
   return content;
-}
-
-bool is_text_file(const fs::path& path) {
-  std::error_code ignored;  // what cannot be looked at is no file
-  const std::string name = in_small_letters(path.filename().string());
-  const bool has_name = name.ends_with(".txt") || name.ends_with(".txt.gz");
-  return has_name && fs::is_regular_file(path, ignored);
-}
-
-Result<std::vector<fs::path>> files_of(const fs::path& path) {
-  std::error_code failure;
-  if (fs::is_regular_file(path, failure)) return std::vector{path};
-  std::vector<fs::path> files = entries_of(path, failure);
-  if (failure) {
-    return Error(ErrorCode::io,
-                 fmt::format("{} cannot be read ({}); give a text file or a folder of text files",
-                             path.string(), failure.message()));
-  }
-  std::erase_if(files, [](const fs::path& file) { return !is_text_file(file); });
-  if (files.empty()) {
-    return Error(
-        ErrorCode::io,
-        fmt::format(
-            "{} contains no *.txt or *.txt.gz files; give a text file or a folder of text files",
-            path.string()));
-  }
-  return files;
 }
 
 // With its end, which is a blank as any other; empty when there is none any more.
@@ -187,11 +162,11 @@ void add_lines(std::string_view lines, Text& text) {
 }
 
 Result<Text> read_text(const fs::path& path) {
-  const auto files = files_of(path);
-  if (!files) return files.error();
+  const auto list = find_text_files(path);
+  if (!list) return list.error();
   Text text;
   std::size_t size = 0;
-  for (const fs::path& file : *files) {
+  for (const fs::path& file : list->files) {
     const auto content = read_file(file);
     if (!content) return content.error();
     size += content->size();

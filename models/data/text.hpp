@@ -17,9 +17,9 @@ namespace moshpit {
 using Document = std::vector<std::string>;  // sentences, none empty
 using Text = std::vector<Document>;         // none empty
 
-// A file, or the files *.txt and *.txt.gz (in any case) of a folder in the order of their names.
+// Reads the files that find_text_files() lists, in the order of their names.
 // Errors: io if nothing is there or cannot be read; bad_data if it does not decompress, is not text
-// in UTF-8, has no sentence, or is beyond 1 GiB.
+// in UTF-8 or UTF-16, has no sentence, or is beyond 1 GiB.
 Result<Text> read_text(const std::filesystem::path& path);
 
 std::size_t sentences_in(const Text& text);

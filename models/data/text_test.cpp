@@ -148,12 +148,19 @@ TEST_F(TextFiles, WhatIsNoTextIsRefused) {
 TEST_F(TextFiles, OtherEncodingsAreRefused) {
   write("latin.txt", "Ein sch\xf6ner Tag.");
   expect_error(folder_ / "latin.txt", "iconv", ErrorCode::bad_data);
-  write("wide.txt", std::string("\xff\xfe"
-                                "A\0.\0",
-                                6));
+  write("wide.txt", std::string("A\0.\0", 4));  // UTF-16 without a byte order mark
   expect_error(folder_ / "wide.txt", "iconv", ErrorCode::bad_data);
   write("cut.txt", "Ein sch\u00f6ner Tag, sch\xc3");  // in the middle of a character
   EXPECT_TRUE(read_text(folder_ / "cut.txt").ok());
+}
+
+TEST_F(TextFiles, AreTheSameWhateverSystemSavedThem) {
+  const Text expected{{"A", "B"}};
+  using namespace std::string_literals;
+  for (const std::string& bytes : {"\ufeffA\r\nB"s, "A\rB"s, "\xfe\xff\0A\0\n\0B"s}) {
+    write("book.txt", bytes);
+    EXPECT_EQ(read_text(folder_).value(), expected);
+  }
 }
 
 TEST_F(TextFiles, DamagedCompressionIsASentence) {
