@@ -15,11 +15,8 @@ foreach(file index.html:text/html style.css:text/css icon.svg:image/svg+xml page
   string(APPEND MOSHPIT_WEB_FILES "    {\"/${path}\", \"${type}\", R\"web(${text})web\"},\n")
 endforeach()
 configure_file(web/web_files.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/web_files.cpp @ONLY)
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(cpp_httplib REQUIRED IMPORTED_TARGET cpp-httplib)
 add_library(moshpit_commands STATIC ${sources} ${CMAKE_CURRENT_BINARY_DIR}/web_files.cpp)
-target_link_libraries(moshpit_commands PUBLIC moshpit moshpit_model CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
-                                       PRIVATE PkgConfig::cpp_httplib)
+target_link_libraries(moshpit_commands PUBLIC moshpit moshpit_model CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_options(moshpit_commands PRIVATE $<$<CONFIG:Release>:-O1>)  # it parses and prints; nothing in it is hot
 moshpit_unity(moshpit_commands)
 target_compile_definitions(moshpit_commands PRIVATE MOSHPIT_VERSION="${PROJECT_VERSION}")

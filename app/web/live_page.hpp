@@ -1,5 +1,5 @@
-// LivePage: a run as it goes, for a browser. One thread looks at the run once a second, others
-// answer browsers: with the files of this folder, and with what RunView has seen.
+// LivePage: a run as it goes, for a browser. One thread looks at the run once a second, another
+// answers browsers: with the files of this folder, and with what RunView has seen.
 #pragma once
 
 #include <memory>

@@ -1,0 +1,40 @@
+// HttpServer: serves HTTP from inside a training process, so what clients can cost it is bounded:
+// one thread, a fixed number of connections, and for each a limited request and a deadline. No
+// client can make another one wait.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <thread>
+
+#include "app/web/http_message.hpp"
+#include "base/address.hpp"
+
+namespace moshpit {
+
+struct HttpLimits {
+  // A browser opens six. A connection beyond the limit replaces the oldest one.
+  std::size_t connections = 64;
+  // For the whole exchange, so that a client cannot extend it by sending a byte now and then.
+  std::chrono::milliseconds lifetime = std::chrono::seconds(10);
+};
+
+class HttpServer {
+ public:
+  // Null if it cannot listen there. `routes` is called on the server's own thread.
+  static std::unique_ptr<HttpServer> open(const Address& address, HttpRoutes routes,
+                                          HttpLimits limits = {});
+  ~HttpServer();  // closes all connections at once
+
+  std::uint16_t port() const;
+
+ private:
+  HttpServer(int listener, HttpRoutes routes, HttpLimits limits);
+
+  int listener_;
+  std::jthread thread_;
+};
+
+}  // namespace moshpit
