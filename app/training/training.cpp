@@ -110,7 +110,7 @@ class LocalWork {
   }
 
   int finish() {
-    teller_.tell_progress(losses_.recent());
+    teller_.tell_progress(losses_.recent(), ProgressLines::Kind::last);
     // The others may take a minute, and somebody here lose patience.
     if (is_worth_keeping()) write_checkpoint();
     if (has_result()) files_.save(unfinished(options_.save));

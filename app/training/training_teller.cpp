@@ -52,7 +52,7 @@ bool TrainingTeller::progress_is_due() const {
   return Clock::now() >= last_progress_ + progress_every;
 }
 
-void TrainingTeller::tell_progress(double loss) {
+void TrainingTeller::tell_progress(double loss, ProgressLines::Kind kind) {
   const auto now = Clock::now();
   const double passed = std::chrono::duration<double>(now - last_progress_).count();
   const std::uint64_t steps = trainer_.local_steps();
@@ -60,7 +60,9 @@ void TrainingTeller::tell_progress(double loss) {
   peer_.publish_progress(steps, loss);
   isolation_.look();
   const Snapshot snapshot = peer_.snapshot();
+  const std::string time = timestamp(std::chrono::system_clock::now());
   output_.event({{"event", "progress"},
+                 {"time", time},
                  {"peer", peer_.id().text()},
                  {"step", snapshot.step},
                  {"local_steps", steps},
@@ -71,12 +73,14 @@ void TrainingTeller::tell_progress(double loss) {
                  {"bytes_sent", snapshot.bytes_sent}});
   const bool together = peer_.plan().mode == TrainingMode::collective;
   const std::uint64_t since = steps - trainer_.local_steps_given();
-  output_.say(fitting(
+  const std::string progress =
       fmt::format("{}  loss {:.3f}  {:5.0f} samples/s  {} peers  grid {}  averaging step {}  {}",
                   how_far(peer_.plan(), snapshot.step, since), loss, speed,
                   snapshot.connected.size() + 1, snapshot.grid.text(), snapshot.step,
-                  together ? peer_.run_progress().sentence : snapshot.waiting_for),
-      STDOUT_FILENO));
+                  together ? peer_.run_progress().sentence : snapshot.waiting_for);
+  if (const auto line = lines_.line(progress, kind, now, time)) {
+    output_.say(fitting(*line, STDOUT_FILENO));
+  }
   if (now >= last_invite_ + invite_every) tell_invite();
   last_progress_ = now;
   steps_told_ = steps;

@@ -4,10 +4,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <unistd.h>
 
 #include "app/system/output.hpp"
 #include "app/training/isolation.hpp"
 #include "app/training/losses.hpp"
+#include "app/training/progress_lines.hpp"
 #include "app/training/training.hpp"
 
 namespace moshpit {
@@ -31,7 +33,7 @@ class TrainingTeller {
 
   bool progress_is_due() const;
   // Also to the others.
-  void tell_progress(double loss);
+  void tell_progress(double loss, ProgressLines::Kind kind = ProgressLines::Kind::usual);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -44,6 +46,7 @@ class TrainingTeller {
   const TrainingOptions& options_;
   Isolation& isolation_;
   const Output& output_;
+  ProgressLines lines_{isatty(STDOUT_FILENO) == 0};
   Clock::time_point last_progress_ = Clock::now();
   Clock::time_point last_invite_ = last_progress_;
   std::uint64_t steps_told_ = 0;

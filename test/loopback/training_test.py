@@ -245,7 +245,7 @@ class Checkpoints(ProgramTest):
     def test_it_says_that_it_waits_for_the_others_at_the_end(self):
         said = run("run", "--hidden", "4", "--steps", "16").stdout
         self.assertIn("averaging for the last time", said)
-        self.assertIn("local step 16 of 16 ", said)
+        self.assertRegex(said, r"\n\d{4}-\d\d-\d\dT[\d:]{8}Z  local step 16 of 16 ")
 
     def test_whoever_leaves_the_last_test_out_has_a_finished_training(self):
         with tempfile.TemporaryDirectory() as folder:

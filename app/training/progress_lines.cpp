@@ -1,0 +1,25 @@
+#include "app/training/progress_lines.hpp"
+
+#include <array>
+#include <ctime>
+
+namespace moshpit {
+
+std::string timestamp(std::chrono::system_clock::time_point time) {
+  const std::time_t since_epoch = std::chrono::system_clock::to_time_t(time);
+  std::tm parts{};
+  gmtime_r(&since_epoch, &parts);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &parts)};
+}
+
+std::optional<std::string> ProgressLines::line(const std::string& progress, Kind kind,
+                                               Clock::time_point now, const std::string& time) {
+  constexpr std::chrono::seconds logged_every(5);  // 2 MB a day
+  if (!into_log_) return progress;
+  if (kind != Kind::last && printed_ && now < *printed_ + logged_every) return std::nullopt;
+  printed_ = now;
+  return time + "  " + progress;
+}
+
+}  // namespace moshpit
