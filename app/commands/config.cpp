@@ -5,6 +5,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "app/commands/config_check.hpp"
 #include "app/commands/run.hpp"
 #include "app/options/aliases.hpp"
 #include "app/options/layers.hpp"
@@ -27,7 +28,9 @@ std::string value_of(const CLI::Option& option, const std::string& name,
   return setting == run_settings().end() ? option.get_default_str() : text_of(settings, *setting);
 }
 
-int show(const CLI::App& command, const Layers& layers, const ParticipationOptions& options) {
+// A refusal comes after the values, whose sources show where to correct it.
+int show(const CLI::App& command, const Layers& layers, const RunOptions& run) {
+  const ParticipationOptions& options = run.participation;
   const Output output(options.json);
   const RunSettings settings =
       completed(options.settings, settings_given(command), options.training.batch);
@@ -39,7 +42,8 @@ int show(const CLI::App& command, const Layers& layers, const ParticipationOptio
     output.event({{"event", "setting"}, {"name", key}, {"value", value}, {"source", source}});
     output.say(fmt::format("{:<20} {:<24} {}", name, value, source));
   }
-  return 0;
+  const auto problem = problem_with_run(run);
+  return problem ? output.fail(*problem) : 0;
 }
 
 }  // namespace
@@ -50,17 +54,16 @@ void declare_config(CLI::App& program, const Layers& layers, int& exit_code) {
   config->footer(
       "Example:\n"
       "  moshpit config show --lr 0.1");
-  CLI::App* command =
-      config->add_subcommand("show", "Print the value and source of each option of 'moshpit run'");
+  CLI::App* command = config->add_subcommand(
+      "show", "Check the options of 'moshpit run', and print each value and its source");
   const auto options = std::make_shared<RunOptions>();
   declare_run_options(*command, *options);
   command->footer(
       "Example:\n"
       "  moshpit config show RUN.toml --set lr=0.1");
   declare_layers(*command, options->file);
-  command->callback([command, &layers, options, &exit_code] {
-    exit_code = show(*command, layers, options->participation);
-  });
+  command->callback(
+      [command, &layers, options, &exit_code] { exit_code = show(*command, layers, *options); });
 }
 
 }  // namespace moshpit

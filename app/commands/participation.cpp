@@ -7,6 +7,7 @@
 #include "app/options/aliases.hpp"
 #include "app/options/number_range.hpp"
 #include "app/system/known_host.hpp"
+#include "app/training/data_check.hpp"
 #include "app/training/isolation.hpp"
 #include "app/training/training_files.hpp"
 #include "app/training/way_back.hpp"
@@ -25,7 +26,8 @@ void declare_bandwidth_limit(CLI::App& command, BandwidthLimit& limit, const std
   CLI::Option* option = command.add_option_function<std::string>(
       name, parse,
       "Upload and download limit of " + whose +
-          " in bytes per second, such as 10M/50M (M is a million; 0 is unlimited)");
+          " in bytes per second, such as 10M/50M (M is a million; 0 is unlimited). One rate sets "
+          "both, and units such as 1.5MB or 100Mbit work too");
   option->type_name("UP/DOWN");
 }
 
@@ -93,7 +95,7 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
   command.option_defaults()->group(this_machine);
   command.add_option("--data", options.training.data.folder,
                      "Training data on this machine; nothing is downloaded. A folder of MNIST "
-                     "(IDX) or CIFAR-10 files, or of images in train/CLASS/ and val/CLASS/; for "
+                     "(IDX) or CIFAR files, or of images in train/CLASS/ and val/CLASS/; for "
                      "albert, a text file or folder (default: synthetic digits)");
   command
       .add_option("--shard", options.training.data.shard,
@@ -134,8 +136,8 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
       ->check(CLI::Range(1, 1000));
   command.add_option(
       "--listen", options.peer.listen,
-      "Address to listen on. 0.0.0.0 is all IPv4 interfaces, [::] adds IPv6, and port 0 is any "
-      "free port (default: any port, on localhost only unless joining another machine)");
+      "Address to listen on. No HOST or 0.0.0.0 is all IPv4 interfaces, [::] adds IPv6, and port 0 "
+      "is any free port (default: any port, on localhost only unless joining another machine)");
   command.add_option("--advertise", options.peer.advertise,
                      "Public address of this peer, for NAT or port forwarding. Without --listen, "
                      "the peer listens on this port on all interfaces");
@@ -166,6 +168,9 @@ int take_part(Peer& peer, Assignment assignment, const ParticipationOptions& opt
   if (assignment.learner) {
     const auto problem = check_files(options.training, peer, peer.newest_step());
     if (problem) return output.fail(*problem);
+    for (const std::string& warning : data_warnings(assignment.settings, options.training.data)) {
+      output.warn(warning);
+    }
   }
   const Invite invite = peer.invite();
   output.event({{"event", "member"},

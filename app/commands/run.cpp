@@ -13,6 +13,7 @@
 
 #include "app/commands/commands.hpp"
 #include "app/commands/join.hpp"
+#include "app/commands/resume_check.hpp"
 #include "app/options/aliases.hpp"
 #include "app/options/idle_options.hpp"
 #include "app/options/layers.hpp"
@@ -28,8 +29,6 @@ namespace {
 constexpr const char* old_ones_go =
     "New checkpoints go into the same folder, which keeps only the newest (--keep). To keep the "
     "old ones, pass another folder with --checkpoints.";
-
-constexpr const char* folder_to_resume = " Pass --resume the folder that --checkpoints wrote to.";
 
 // Whom a run is made for where nobody says it.
 constexpr std::uint32_t usual_company = 8;
@@ -100,29 +99,11 @@ void change_on_resume(RunPlan& plan, RunSettings& settings, const ParticipationO
 }
 
 int resume_run(RunOptions options, const Output& output, const Interrupt& interrupt) {
-  std::error_code unknown;
-  if (!std::filesystem::is_directory(options.resume, unknown)) {
-    return output.fail(Error(
-        ErrorCode::io, "The folder " + options.resume + " does not exist." + folder_to_resume));
-  }
-  auto loaded = load_newest_checkpoint(options.resume);
-  if (!loaded) {
-    // The message goes on after the folder's name if the folder has damaged checkpoints.
-    const std::string why = loaded.error().message();
-    const bool has_none = why.ends_with(options.resume + ".");
-    return output.fail(has_none ? Error(ErrorCode::io, why + folder_to_resume) : loaded.error());
-  }
+  auto loaded = checkpoint_to_resume(options.resume);
+  if (!loaded) return output.fail(loaded.error());
   for (const std::string& skipped : loaded->skipped) output.warn(skipped);
-  auto settings = run_settings_from(loaded->checkpoint.plan.settings);
+  auto settings = settings_to_resume(loaded->checkpoint.plan, options.participation);
   if (!settings) return output.fail(settings.error());
-  std::vector<std::string> fixed = settings_given(*options.participation.command);
-  std::erase(fixed, "rate");
-  const std::string conflict = difference(*settings, options.participation.settings, fixed);
-  if (!conflict.empty()) {
-    return output.fail(Error(
-        ErrorCode::incompatible,
-        "The checkpoint's " + conflict + ". Remove your setting to resume with the checkpoint's."));
-  }
   RunPlan& plan = loaded->checkpoint.plan;
   output.say(
       fmt::format("Resuming from averaging step {} of {}, with its settings: mode {}, grid {}. "

@@ -11,9 +11,11 @@
 #include <utility>
 #include <vector>
 
+#include "app/training/data_check.hpp"
 #include "app/training/mlp_learner.hpp"
 #include "base/hash.hpp"
 #include "models/data/digits.hpp"
+#include "models/data/find_data.hpp"
 #include "models/data/read.hpp"
 #include "models/data/whole_file.hpp"
 #include "moshpit/ids.hpp"
@@ -70,6 +72,7 @@ std::optional<Error> problem_with_place(const RunSettings& settings, const std::
         data + " cannot be read. Check its permissions, or pass another path with --data.");
   }
   if (settings.model.starts_with("albert") || !is_text(data)) return std::nullopt;
+  if (is_dataset_file(data)) return std::nullopt;
   return Error(
       ErrorCode::invalid_argument,
       data +
@@ -93,6 +96,21 @@ std::optional<Error> problem_with_hyperparameters(const RunSettings& settings) {
   if (!good_warmup) return wrong("--warmup", "at least 0", settings.warm_up);
   if (!good_hidden) return wrong("--hidden", "from 1 to 4096", settings.hidden);
   return std::nullopt;
+}
+
+std::optional<Error> problem_with_torch_model(const RunSettings& settings) {
+  const std::string& optimizer = settings.optimizer;
+  if (optimizer != "sgd" && optimizer != "adam" && optimizer != "lamb") {
+    return Error(ErrorCode::invalid_argument,
+                 "Unknown optimizer '" + optimizer + "': choose sgd, adam or lamb.");
+  }
+  // albert-tiny has as many positions as --sequence asks for.
+  const bool is_too_long = settings.sequence > 512 && settings.model != "albert-tiny";
+  const bool fits = settings.sequence >= 8 && !is_too_long && settings.vocabulary >= 64 &&
+                    settings.vocabulary <= 65536;
+  if (fits || !settings.model.starts_with("albert")) return std::nullopt;
+  return Error(ErrorCode::invalid_argument,
+               "--sequence must be from 8 to 512, and --vocabulary from 64 to 65536.");
 }
 
 Result<Dataset> load_data(const std::string& folder) {
@@ -140,23 +158,29 @@ bool needs_torch(const RunSettings& settings) {
   return std::ranges::find(torch_models, settings.model) != std::end(torch_models);
 }
 
-Result<std::unique_ptr<Learner>> make_learner(const RunSettings& settings, const OwnData& data) {
+std::optional<Error> problem_with_choices(const RunSettings& settings, const OwnData& data) {
   if (settings.model != "mlp" && !needs_torch(settings)) {
     return Error(ErrorCode::invalid_argument,
                  fmt::format("Unknown model '{}'. Choose mlp or one of {}.", settings.model,
                              fmt::join(torch_models, ", ")));
   }
-  if (auto problem = problem_with_hyperparameters(settings)) return *std::move(problem);
+  if (auto problem = problem_with_hyperparameters(settings)) return problem;
   if (settings.augment != "yes" && settings.augment != "no") {
     return Error(ErrorCode::invalid_argument, "--augment must be yes or no.");
   }
-  if (auto problem = problem_with_place(settings, data.folder)) return *std::move(problem);
-  if (needs_torch(settings)) return make_torch_learner(settings, data);
+  if (auto problem = problem_with_place(settings, data.folder)) return problem;
+  if (needs_torch(settings)) return problem_with_torch_model(settings);
   if (settings.optimizer != "sgd") {
     return Error(ErrorCode::invalid_argument,
                  "The model mlp supports only --optimizer sgd. For adam or lamb, choose a ResNet "
                  "or ALBERT model.");
   }
+  return std::nullopt;
+}
+
+Result<std::unique_ptr<Learner>> make_learner(const RunSettings& settings, const OwnData& data) {
+  if (auto problem = problem_with_choices(settings, data)) return *std::move(problem);
+  if (needs_torch(settings)) return make_torch_learner(settings, data);
   auto loaded = load_data(data.folder);
   if (!loaded) return loaded.error();
   const auto part = Part::parse(data.shard, loaded->train.size());

@@ -86,11 +86,6 @@ Result<std::unique_ptr<Learner>> make_albert(const RunSettings& settings, const 
     return Error(ErrorCode::invalid_argument,
                  "ALBERT needs text. Pass a text file or folder with --data.");
   }
-  if (settings.sequence < 8 || settings.sequence > options.positions || settings.vocabulary < 64 ||
-      settings.vocabulary > 65536) {
-    return Error(ErrorCode::invalid_argument,
-                 "--sequence must be from 8 to 512, and --vocabulary from 64 to 65536.");
-  }
   say_what_is_read(own);
   const auto text = read_text(own.folder);
   if (!text) return text.error();
