@@ -17,7 +17,8 @@ using namespace std::string_literals;
 // One image, with the opcodes that Python 2 writes.
 std::string pickled_batch(const std::string& key, char label) {
   return "\x80\x02}q\x01(U\x04"
-         "datacnumpy.core.multiarray\n_reconstruct\nK\0\x85R(K\x01K\x01M\0\x0c\x86\x89T\0\x0c\0\0"s +
+         "datacnumpy.core.multiarray\n_reconstruct\n"
+         "K\0\x85R(K\x01K\x01M\0\x0c\x86\x89T\0\x0c\0\0"s +
          std::string(3071, 'a') + "ztbU" + static_cast<char>(key.size()) + key + "]q\x02(K" +
          label + "eU\rcoarse_labels](K\x01" + "eu.";
 }
