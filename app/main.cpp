@@ -19,6 +19,7 @@ int main(int argc, char** argv) {
       "  moshpit demo                        train with 8 processes; 2 are killed, 1 joins\n"
       "  moshpit run --data ./fashion-mnist  start a run and print its invite\n"
       "  moshpit join INVITE                 join that run from another terminal or machine\n"
+      "  moshpit invite new HOST:PORT        make an invite first, to start all machines alike\n"
       "  moshpit status INVITE               list the peers and their progress\n"
       "  moshpit watch INVITE                follow the run in a browser\n"
       "Run 'moshpit COMMAND --help' for the options of a command.");
@@ -28,6 +29,7 @@ int main(int argc, char** argv) {
   moshpit::declare_demo(program, exit_code);
   moshpit::declare_run(program, exit_code);
   moshpit::declare_join(program, exit_code);
+  moshpit::declare_invite(program, exit_code);
   moshpit::declare_status(program, exit_code);
   moshpit::declare_watch(program, exit_code);
   moshpit::declare_export(program, exit_code);

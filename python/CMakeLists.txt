@@ -47,7 +47,7 @@ if(MOSHPIT_TESTS)
   execute_process(COMMAND ${Python_EXECUTABLE} -c "import importlib.util; assert importlib.util.find_spec('torch')"
                   RESULT_VARIABLE has_no_torch ERROR_QUIET)
   if(NOT has_no_torch)
-    list(APPEND tests pytorch optimizer)
+    list(APPEND tests pytorch optimizer optimizer_invite)
   endif()
   foreach(name ${tests})
     add_test(NAME python_${name} COMMAND ${Python_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test/${name}_test.py)

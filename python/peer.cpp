@@ -2,10 +2,12 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <pybind11/stl/filesystem.h>
 
+#include "moshpit/meeting.hpp"
 #include "python/conversions.hpp"
 #include "python/module.hpp"
 
@@ -56,17 +58,56 @@ py::object start_run(const RunPlan& plan, std::uint64_t steps_begun, const py::k
   return opened([&] { return Peer::start_run(plan, chosen, steps_begun); });
 }
 
-py::object join_run(const std::string& invite, const std::string& model, std::uint64_t elements,
-                    const py::kwargs& options) {
-  const auto chosen = with(PeerOptions(), options);
-  const Invite parsed = value_or_raise(Invite::parse(invite));
-  const py::object peer = opened([&] { return Peer::join_run(parsed, model, elements, chosen); });
+py::object with_advice(py::object peer, const PeerOptions& options) {
   const std::string advice = in_words_of_python(peer.cast<const PythonPeer&>().snapshot().advice);
-  if (!advice.empty() && !chosen.observer &&
+  if (!advice.empty() && !options.observer &&
       PyErr_WarnEx(PyExc_UserWarning, advice.c_str(), 1) != 0) {
     throw py::error_already_set();
   }
   return peer;
+}
+
+py::object join_run(const std::string& invite, const std::string& model, std::uint64_t elements,
+                    const py::kwargs& options) {
+  const auto chosen = with(PeerOptions(), options);
+  const Invite parsed = value_or_raise(Invite::parse(invite));
+  return with_advice(opened([&] { return Peer::join_run(parsed, model, elements, chosen); }),
+                     chosen);
+}
+
+// An exception of on_wait() or of a signal handler ends the wait, and is raised after it.
+py::object meet_run(const std::string& invite, std::optional<RunPlan> plan,
+                    std::uint64_t checkpoint_step, const std::string& model,
+                    const py::object& on_wait, const py::kwargs& options) {
+  const auto chosen = with(PeerOptions(), options);
+  const Invite parsed = value_or_raise(Invite::parse(invite));
+  const Arrival arrival{
+      .plan = std::move(plan), .checkpoint_step = checkpoint_step, .model = model};
+  std::exception_ptr raised;
+  PyThreadState* const thread = PyThreadState_Get();
+  const auto goes_on = [&](const std::string& news) {
+    take_turn(thread);
+    try {
+      if (PyErr_CheckSignals() != 0) throw py::error_already_set();
+      if (!news.empty() && !on_wait.is_none()) on_wait(in_words_of_python(news));
+    } catch (const py::error_already_set&) {
+      raised = std::current_exception();
+    }
+    PyEval_SaveThread();
+    return !raised;
+  };
+  try {
+    return with_advice(opened([&] { return meet(parsed, arrival, chosen, goes_on); }), chosen);
+  } catch (const py::error_already_set&) {
+    if (raised) std::rethrow_exception(raised);
+    throw;
+  }
+}
+
+void refuse_to_meet(const py::args&, const py::kwargs&) {
+  throw py::type_error(
+      "Invalid arguments: call meet(invite: str, plan: RunPlan = None, checkpoint_step: int = 0, "
+      "model: str = '', on_wait=None, **options).");
 }
 
 // Takes whatever join_run() does not: pybind11 would print all arguments, and an invite is a
@@ -223,6 +264,9 @@ void add_peer(py::module_& module) {
   add_step(module);
   add_standings(module);
   add_options(module);
+  module.def("_plan_to_resume", [](const RunPlan& of_checkpoint, const RunPlan& own) {
+    return value_or_raise(plan_to_resume(of_checkpoint, own));
+  });
   ::on_exit(&end_under_peers, nullptr);
   using MayBlock = py::call_guard<Unlocked>;
   // A reference to the peer refuses None, which a pointer to a function of its class takes.
@@ -257,6 +301,16 @@ The timeout is 15 s, or 90 s with comes_back=True, and Ctrl+C takes effect after
 if `model` or `elements` is given and differs from the run's. If other peers cannot connect to this
 one, it joins as outbound-only, and a UserWarning says how to fix that.)")
       .def_static("join_run", &refuse_to_join, "Any other arguments raise TypeError.")
+      .def_static("meet", &meet_run, py::arg("invite"), py::arg("plan") = std::nullopt,
+                  py::arg("checkpoint_step") = 0, py::arg("model") = "",
+                  py::arg("on_wait") = py::none(),
+                  R"(Like join_run(), but waits for the run, and may start it.
+
+With an invite from `moshpit invite new`, it waits without a timeout. If there is no run, the peer
+with a `plan` and the greatest `checkpoint_step` starts it; pass that checkpoint to Trainer. With
+any other invite it keeps trying for 60 s. Raises Error if the run's plan differs from `plan`.
+on_wait(message) is called whenever the reason for waiting changes.)")
+      .def_static("meet", &refuse_to_meet, "Any other arguments raise TypeError.")
       .def_property_readonly(
           "id", [](const PythonPeer& peer) { return peer.id(); }, "This peer's id.")
       .def_property_readonly(

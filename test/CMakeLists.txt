@@ -93,7 +93,7 @@ endif()
 
 # The program as a user meets it: real processes and sockets. They have the machine to themselves,
 # so that another compiler and the sanitizers run those in which it may make a difference.
-set(loopbacks program aliases simulate experiment bench all_reduce address training divergence page)
+set(loopbacks program aliases simulate experiment bench all_reduce address training divergence page invite)
 if(MOSHPIT_SANITIZE STREQUAL "thread")
   set(loopbacks training)
 elseif(MOSHPIT_SANITIZE)

@@ -9,6 +9,7 @@ namespace moshpit {
 // `exit_code` is set by the subcommand that ran. Both outlive the parsing.
 void declare_run(CLI::App& program, int& exit_code);
 void declare_join(CLI::App& program, int& exit_code);
+void declare_invite(CLI::App& program, int& exit_code);
 void declare_demo(CLI::App& program, int& exit_code);
 void declare_status(CLI::App& program, int& exit_code);
 void declare_watch(CLI::App& program, int& exit_code);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "app/commands/commands.hpp"
+#include "app/commands/given_invite.hpp"
 #include "app/options/help.hpp"
 #include "app/options/layers.hpp"
 #include "app/system/folder_lock.hpp"
@@ -27,7 +28,8 @@ Result<RunSettings> agreed_settings(const ParticipationOptions& options, const R
   std::string conflict = difference(*settings, options.settings, settings_given(*options.command));
   // Who comes back by `moshpit run` has the command that began the run, or that resumed it, which
   // may name what its plan does not have.
-  if (conflict.empty() && options.command->get_name() == "join") {
+  const bool comes_back_by_run = options.command->get_name() == "run" && options.peer.comes_back;
+  if (conflict.empty() && !comes_back_by_run) {
     conflict = difference(plan, options.plan, *options.command);
   }
   if (conflict.empty()) return settings;
@@ -37,9 +39,10 @@ Result<RunSettings> agreed_settings(const ParticipationOptions& options, const R
 
 // Goes on as the program with LibTorch if the run trains what this one cannot. Only whoever may
 // have to looks first.
-Result<void> become_what_the_run_needs(const PeerOptions& peer, const Invite& invite) {
+Result<void> become_what_the_run_needs(const PeerOptions& peer, const Invite& invite,
+                                       const Output& output) {
   if (has_torch() || !torch_program_is_there()) return {};
-  const auto run = look_at_run(invite, peer);
+  const auto run = look_at_run(invite, peer, output);
   if (!run) return run.error();
   const auto settings = run_settings_from(run->plan.settings);
   if (!settings) return settings.error();
@@ -50,7 +53,8 @@ Result<void> become_what_the_run_needs(const PeerOptions& peer, const Invite& in
 int check_averaging_with(const ParticipationOptions& options, const Invite& invite,
                          const Output& output, const Interrupt& interrupt) {
   const RunPlan plan = averaging_check_plan(Grid());
-  auto peer = Peer::join_run(invite, plan.model, plan.elements, options.peer);
+  const Arrival arrival{.model = plan.model, .elements = plan.elements};
+  auto peer = meet(invite, arrival, options.peer, telling_waits(output));
   if (!peer) return output.fail(peer.error());
   return take_part(*peer, Assignment(), options, output, interrupt);
 }
@@ -58,7 +62,9 @@ int check_averaging_with(const ParticipationOptions& options, const Invite& invi
 int take_part_in(const JoinOptions& options) {
   const Output output(options.participation.json);
   const Interrupt interrupt;
-  auto invite = Invite::parse(options.invite);
+  // Without an invite before it, RUN.toml is the first argument. Layers has read it already.
+  const std::string argument = options.invite.ends_with(".toml") ? "" : options.invite;
+  auto invite = required_invite(argument, options.participation.invite_file);
   if (!invite) return output.fail(invite.error());
   if (was_in(invite->run, options.participation.peer.identity)) {
     output.say("Rejoining this peer's previous run; waiting up to 90 s for an answer.");
@@ -77,14 +83,15 @@ void declare_what_the_run_has(CLI::App& command) {
 
 }  // namespace
 
-Result<SeenRun> look_at_run(const Invite& invite, PeerOptions peer) {
+Result<SeenRun> look_at_run(const Invite& invite, PeerOptions peer, const Output& output) {
   peer.observer = true;
   peer.place.reset();
-  if (!peer.comes_back) {  // nobody needs to find out whether it can be dialled
+  // Nobody needs to dial it, unless they look for it or it may be their meeting point.
+  if (!peer.comes_back && !is_premade(invite)) {
     peer.outbound_only = true;
     peer.advertise.clear();
   }
-  const auto looking = Peer::join_run(invite, "", 0, std::move(peer));
+  const auto looking = meet(invite, {}, peer, telling_waits(output));
   if (!looking) return looking.error();
   return SeenRun{looking->plan(), looking->newest_step()};
 }
@@ -102,11 +109,11 @@ int join_run(ParticipationOptions options, Invite invite, std::optional<Checkpoi
   options.peer.comes_back = was_in(invite.run, options.peer.identity);
   invite = with_way_back(std::move(invite), options.peer.identity);
   if (options.check.enabled) return check_averaging_with(options, invite, output, interrupt);
-  const auto fits = become_what_the_run_needs(options.peer, invite);
+  const auto fits = become_what_the_run_needs(options.peer, invite, output);
   if (!fits) return output.fail(fits.error());
   const auto folder = FolderLock::take(options.training.checkpoints);
   if (!folder) return output.fail(folder.error());
-  auto peer = Peer::join_run(invite, "", 0, options.peer);
+  auto peer = meet(invite, {}, options.peer, telling_waits(output));
   if (!peer) return output.fail(peer.error());
   const auto settings = agreed_settings(options, peer->plan());
   if (!settings) return output.fail(settings.error());
@@ -119,10 +126,7 @@ int join_run(ParticipationOptions options, Invite invite, std::optional<Checkpoi
 void declare_join(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<JoinOptions>();
   CLI::App* command = program.add_subcommand("join", "Join a run and train");
-  command
-      ->add_option("invite", options->invite,
-                   "The run's invite, printed by 'moshpit run' or any peer")
-      ->required();
+  declare_invite_argument(*command, options->invite);
   declare_plan_options(*command, options->participation.plan);
   declare_participation(*command, options->participation);
   declare_what_the_run_has(*command);

@@ -17,7 +17,7 @@ struct SeenRun {
 };
 
 // Without taking a place in it.
-Result<SeenRun> look_at_run(const Invite& invite, PeerOptions peer);
+Result<SeenRun> look_at_run(const Invite& invite, PeerOptions peer, const Output& output);
 
 // Whether the run that this machine was in goes on without it, as a look at it says. What is over
 // is forgotten; what merely cannot be reached may be there next time.

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "app/commands/given_invite.hpp"
 #include "app/options/aliases.hpp"
 #include "app/options/number_range.hpp"
 #include "app/system/known_host.hpp"
@@ -134,10 +135,12 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
   command.add_option("--keep", options.training.keep, "Number of checkpoints to keep")
       ->capture_default_str()
       ->check(CLI::Range(1, 1000));
+  declare_invite_file(command, options.invite_file);
   command.add_option(
       "--listen", options.peer.listen,
       "Address to listen on. No HOST or 0.0.0.0 is all IPv4 interfaces, [::] adds IPv6, and port 0 "
-      "is any free port (default: any port, on localhost only unless joining another machine)");
+      "is any free port (default: a meeting point's port, or any port; on localhost only unless "
+      "the invite names another machine)");
   command.add_option("--advertise", options.peer.advertise,
                      "Public address of this peer, for NAT or port forwarding. Without --listen, "
                      "the peer listens on this port on all interfaces");
@@ -163,6 +166,15 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
   command.option_defaults()->group("Options");
 }
 
+WhileWaiting telling_waits(const Output& output) {
+  return [&output](const std::string& news) {
+    if (news.empty()) return true;
+    output.event({{"event", "waiting"}, {"message", news}});
+    output.say(news);
+    return true;
+  };
+}
+
 int take_part(Peer& peer, Assignment assignment, const ParticipationOptions& options,
               const Output& output, const Interrupt& interrupt) {
   if (assignment.learner) {
@@ -177,17 +189,20 @@ int take_part(Peer& peer, Assignment assignment, const ParticipationOptions& opt
                 {"peer", peer.id().text()},
                 {"invite", invite.text()},
                 {"addresses", peer.snapshot().addresses},
-                {"step", peer.snapshot().step}});
+                {"step", peer.snapshot().step},
+                {"started", peer.started_the_run()}});
   Isolation isolation(peer, output);
   isolation.look();
-  tell_how_to_join(peer, invite, options, output);
+  // The user has a pre-made invite already, and a scheduler's log is no place for a password.
+  if (!is_premade(invite)) tell_how_to_join(peer, invite, options, output);
   std::optional<LivePage> page;
   if (!options.page.empty()) {
     auto opened = open_page(peer, options.page, output);
     if (!opened) return output.fail(opened.error());
     page = *std::move(opened);
   }
-  WayBack way_back(peer, assignment.learner ? options.peer.identity : "",
+  const bool needs_way_back = assignment.learner && !is_premade(invite);
+  WayBack way_back(peer, needs_way_back ? options.peer.identity : "",
                    run_asked_for(*options.command), output);
   if (assignment.learner) {
     const int exit_code =

@@ -19,6 +19,7 @@ struct ParticipationOptions {
   RunSettings settings;  // of whoever starts the run; of others, what they take for granted
   PlanOptions plan;      // likewise
   AveragingCheckOptions check;
+  std::string invite_file;
   std::string page;  // empty: none
   bool json = false;
   const CLI::App* command = nullptr;  // whose options these are
@@ -41,6 +42,9 @@ std::vector<std::string> settings_given(const CLI::App& command);
 // The command with all that was given to it, wherever it stands, but for what concerns this machine
 // only.
 std::string run_asked_for(const CLI::App& command);
+
+// For meet(). It never gives up: Interrupt ends a process that has nothing to save.
+WhileWaiting telling_waits(const Output& output);
 
 // Prints how to join, then trains (or, without a learner, checks averaging) until the run is over.
 // Returns the program's exit code.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "app/commands/commands.hpp"
+#include "app/commands/given_invite.hpp"
 #include "app/commands/join.hpp"
 #include "app/commands/resume_check.hpp"
 #include "app/options/aliases.hpp"
@@ -33,21 +34,6 @@ constexpr const char* old_ones_go =
 // Whom a run is made for where nobody says it.
 constexpr std::uint32_t usual_company = 8;
 constexpr int most_peers = 1'000'000;  // for whom anybody may ask
-
-// No failure: whoever starts again whatever ended is done. What it was to save is written now if it
-// is not there.
-int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
-                     const Output& output) {
-  std::error_code unknown;
-  const bool saves = !save.empty() && !std::filesystem::exists(save, unknown);
-  if (saves && !save_parameters(save, last, learner)) return output.fail(not_written(save));
-  output.event({{"event", "over"}, {"step", last.step}, {"steps", last.plan.steps}});
-  output.say(fmt::format(
-      "This run is already complete. To extend it, pass --steps with a total of more than {} "
-      "steps.{}",
-      work_in(last.plan, last.step), saves ? " The parameters were saved to " + save + "." : ""));
-  return 0;
-}
 
 // A run that trains: anew, or on from a checkpoint, whose plan it takes.
 int start_training(const RunOptions& options, std::optional<Checkpoint> from, const Output& output,
@@ -115,14 +101,16 @@ int resume_run(RunOptions options, const Output& output, const Interrupt& interr
   return start_training(options, std::move(loaded->checkpoint), output, interrupt);
 }
 
-int start_averaging_check(const RunOptions& options, const Output& output,
-                          const Interrupt& interrupt) {
+int start_averaging_check(const RunOptions& options, const std::optional<Invite>& invite,
+                          const Output& output, const Interrupt& interrupt) {
   const auto grid = first_grid(options);
   if (!grid) return output.fail(grid.error());
   RunPlan plan = averaging_check_plan(*grid);
   plan.codec = options.participation.plan.codec;
   plan.members_to_begin = options.wait_for;
-  auto peer = Peer::start_run(plan, options.participation.peer);
+  const PeerOptions& own = options.participation.peer;
+  auto peer = invite ? meet(*invite, {.plan = plan}, own, telling_waits(output))
+                     : Peer::start_run(plan, own);
   if (!peer) return output.fail(peer.error());
   return take_part(*peer, Assignment(), options.participation, output, interrupt);
 }
@@ -131,7 +119,7 @@ int start_averaging_check(const RunOptions& options, const Output& output,
 bool asks_for_torch(const RunOptions& options) {
   if (options.resume.empty()) return needs_torch(options.participation.settings);
   const auto last = load_newest_checkpoint(options.resume);
-  if (!last) return false;  // which is told later
+  if (!last) return needs_torch(options.participation.settings);  // any error is told later
   const auto settings = run_settings_from(last->checkpoint.plan.settings);
   return settings && needs_torch(*settings);
 }
@@ -164,7 +152,7 @@ Result<std::optional<Invite>> run_without_it(const ParticipationOptions& options
   if (!invite) return Found();
   output.say("Checking whether this command's previous run is still active, for up to 90 s. " +
              how_to_begin_at_once(options, invite->run));
-  const auto run = look_at_run(*invite, std::move(peer));
+  const auto run = look_at_run(*invite, std::move(peer), output);
   const auto is_there = still_goes_on(run, options.peer.identity);
   if (!is_there) return is_there.error();
   if (!*is_there) {
@@ -178,35 +166,75 @@ Result<std::optional<Invite>> run_without_it(const ParticipationOptions& options
   return invite;
 }
 
+void complete_settings(RunOptions& options, const Output& output) {
+  ParticipationOptions& own = options.participation;
+  own.settings = completed(own.settings, settings_given(*own.command), own.training.batch);
+  for (const std::string& sentence : idle_options(options)) output.say(sentence);
+}
+
+// Only a pre-made invite can start a run. With any other, this is `moshpit join`.
+int run_with_invite(RunOptions options, Invite invite, const Output& output,
+                    const Interrupt& interrupt) {
+  const std::string& folder = options.participation.training.checkpoints;
+  if (!is_premade(invite)) {
+    auto own = own_checkpoint(folder, invite.run);
+    return join_run(options.participation, std::move(invite), std::move(own), output, interrupt);
+  }
+  if (!options.resume.empty() && options.resume != folder) {
+    return output.fail(Error(ErrorCode::invalid_argument,
+                             "With a pre-made invite, the run resumes from the folder of "
+                             "--checkpoints by itself. Remove --resume."));
+  }
+  options.resume.clear();
+  complete_settings(options, output);
+  return run_with_premade(std::move(options), invite, output, interrupt);
+}
+
 int start_run(RunOptions options) {
   const Output output(options.participation.json);
   const Interrupt interrupt;
+  const bool checks = options.participation.check.enabled;
+  // First of all, or both programs would read the invite, and wait for a run that is gone.
+  if (!checks && !has_torch() && asks_for_torch(options))
+    return output.fail(become_torch_program());
+  auto invite = given_invite("", options.participation.invite_file);
+  if (!invite) return output.fail(invite.error());
   const PeerOptions& peer = options.participation.peer;
-  if (peer.outbound_only && peer.advertise.empty()) {
+  if (!*invite && peer.outbound_only && peer.advertise.empty()) {
     return output.fail(
         Error(ErrorCode::invalid_argument,
               "The first peer must accept incoming connections, so it cannot be --outbound-only. "
               "Start the run on a reachable machine, and join it from here."));
   }
-  if (options.participation.check.enabled) return start_averaging_check(options, output, interrupt);
-  // First of all, or both programs would wait for a run that is gone.
-  if (!has_torch() && asks_for_torch(options)) return output.fail(become_torch_program());
-  auto before = run_without_it(options.participation, output);
-  if (!before) return output.fail(before.error());
+  if (checks) return start_averaging_check(options, *invite, output, interrupt);
   TrainingOptions& training = options.participation.training;
   if (training.checkpoints.empty()) training.checkpoints = options.resume;
+  if (*invite) return run_with_invite(std::move(options), **std::move(invite), output, interrupt);
+  auto before = run_without_it(options.participation, output);
+  if (!before) return output.fail(before.error());
   if (*before) {
     auto own = own_checkpoint(training.checkpoints, (*before)->run);
     return join_run(options.participation, **std::move(before), std::move(own), output, interrupt);
   }
-  RunSettings& settings = options.participation.settings;
-  settings = completed(settings, settings_given(*options.participation.command), training.batch);
-  for (const std::string& sentence : idle_options(options)) output.say(sentence);
+  complete_settings(options, output);
   if (!options.resume.empty()) return resume_run(std::move(options), output, interrupt);
   return start_training(options, std::nullopt, output, interrupt);
 }
 
 }  // namespace
+
+int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
+                     const Output& output) {
+  std::error_code unknown;
+  const bool saves = !save.empty() && !std::filesystem::exists(save, unknown);
+  if (saves && !save_parameters(save, last, learner)) return output.fail(not_written(save));
+  output.event({{"event", "over"}, {"step", last.step}, {"steps", last.plan.steps}});
+  output.say(fmt::format(
+      "This run is already complete. To extend it, pass --steps with a total of more than {} "
+      "steps.{}",
+      work_in(last.plan, last.step), saves ? " The parameters were saved to " + save + "." : ""));
+  return 0;
+}
 
 Result<Grid> first_grid(const RunOptions& options) {
   if (!options.grid.empty()) return Grid::parse(options.grid);
@@ -266,12 +294,14 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
 
 void declare_run(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<RunOptions>();
-  CLI::App* command = program.add_subcommand("run", "Start a training run and print its invite");
+  CLI::App* command = program.add_subcommand(
+      "run", "Start a training run, or take part in that of a pre-made invite");
   declare_run_options(*command, *options);
   command->footer(
       "Examples:\n"
       "  moshpit run --data ./fashion-mnist --min-peers 2 --save model.bin\n"
-      "  moshpit run --listen 0.0.0.0:4000 --identity peer.key   reachable from other machines");
+      "  moshpit run --listen 0.0.0.0:4000 --identity peer.key   reachable from other machines\n"
+      "  moshpit run --invite-file run.invite --checkpoints ckpt   joins, resumes or starts");
   declare_layers(*command, options->file);
   command->callback([options, &exit_code] { exit_code = start_run(*options); });
 }

@@ -29,4 +29,13 @@ Result<Grid> first_grid(const RunOptions& options);
 // Of a run that trains anew.
 RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& learner);
 
+// No failure: whoever starts again whatever ended is done. What it was to save is written now if it
+// is not there.
+int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
+                     const Output& output);
+
+// Joins, resumes or starts the run of a pre-made invite. Returns the program's exit code.
+int run_with_premade(RunOptions options, const Invite& invite, const Output& output,
+                     const Interrupt& interrupt);
+
 }  // namespace moshpit

@@ -18,6 +18,7 @@ namespace {
 
 struct StatusOptions {
   std::string invite;
+  std::string invite_file;
   bool json = false;
 };
 
@@ -60,13 +61,13 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
   output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n", plan.model, grid.text(),
                          members.size(), members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);
-  output.say("\n" + how_to_join(plan, invite));
+  if (!is_premade(watcher.invite())) output.say("\n" + how_to_join(plan, invite));
 }
 
 int show_status(const StatusOptions& options) {
   const Output output(options.json);
   const Interrupt interrupt;
-  const auto peer = join_as_watcher(options.invite);
+  const auto peer = join_as_watcher(options.invite, options.invite_file);
   if (!peer) return output.fail(peer.error());
   print(output, *peer, peer->members());
   return 0;
@@ -78,10 +79,8 @@ void declare_status(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<StatusOptions>();
   CLI::App* command =
       program.add_subcommand("status", "List the peers of a run and their progress");
-  command
-      ->add_option("invite", options->invite,
-                   "The run's invite, printed by 'moshpit run' or any peer")
-      ->required();
+  declare_invite_argument(*command, options->invite);
+  declare_invite_file(*command, options->invite_file);
   command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer("Example:\n  moshpit status moshpit1:AbCd...");
   command->callback([options, &exit_code] { exit_code = show_status(*options); });

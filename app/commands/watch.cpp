@@ -18,6 +18,7 @@ namespace {
 
 struct WatchOptions {
   std::string invite;
+  std::string invite_file;
   std::string page = "0";
   bool json = false;
 };
@@ -35,7 +36,7 @@ void tell_end(const Peer& peer, const std::string& end, const Output& output) {
 int watch(const WatchOptions& options) {
   const Output output(options.json);
   const Interrupt interrupt;
-  auto peer = join_as_watcher(options.invite);
+  auto peer = join_as_watcher(options.invite, options.invite_file);
   if (!peer) return output.fail(peer.error());
   const Interrupt::Answer leave(interrupt, [&peer] { peer->leave(); });
   const auto page = open_page(*peer, options.page, output);
@@ -56,10 +57,8 @@ void declare_watch(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<WatchOptions>();
   CLI::App* command =
       program.add_subcommand("watch", "Serve a live page of a run for your browser");
-  command
-      ->add_option("invite", options->invite,
-                   "The run's invite, printed by 'moshpit run' or any peer")
-      ->required();
+  declare_invite_argument(*command, options->invite);
+  declare_invite_file(*command, options->invite_file);
   declare_page(*command, options->page)->capture_default_str();
   command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(

@@ -3,12 +3,13 @@
 
 #include <string>
 
+#include "app/commands/given_invite.hpp"
 #include "moshpit/moshpit.hpp"
 
 namespace moshpit {
 
-inline Result<Peer> join_as_watcher(const std::string& text) {
-  const auto invite = Invite::parse(text);
+inline Result<Peer> join_as_watcher(const std::string& argument, const std::string& file) {
+  const auto invite = required_invite(argument, file);
   if (!invite) return invite.error();
   PeerOptions watcher;
   watcher.outbound_only = true;

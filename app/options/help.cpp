@@ -31,7 +31,7 @@ constexpr std::array<NamedList, 8> subjects{{
      "mode period period-seconds overlap codec slow-momentum target-batch outer-lr outer-momentum "
      "fragments merge state-every state-codec outlier-factor"},
     {"Peers and grid", "min-peers expect group grid rounds"},
-    {"Network", "listen advertise outbound-only bandwidth-limit identity"},
+    {"Network", "invite-file listen advertise outbound-only bandwidth-limit identity"},
     {"Saving and resuming", "save checkpoints checkpoint-seconds keep resume"},
     {"Output", "page json"},
 }};
@@ -43,7 +43,7 @@ constexpr std::string_view hidden_options = "place check-averaging check-index c
 constexpr std::array<NamedList, 9> placeholders{{
     {"PATH", "data"},
     {"DIR", "checkpoints resume"},
-    {"FILE", "save tokenizer identity config"},
+    {"FILE", "save tokenizer identity config invite-file"},
     {"HOST[:PORT]", "advertise"},
     {"[HOST:]PORT", "listen page"},
     {"I/N", "shard"},

@@ -114,7 +114,7 @@ std::vector<std::string> unknown_variables(const CLI::App& program) {
   for (char** one = environ; *one != nullptr; ++one) {
     const std::string_view entry(*one);
     const std::string variable(entry.substr(0, entry.find('=')));
-    const bool is_ours = variable.starts_with(prefix);
+    const bool is_ours = variable.starts_with(prefix) && variable != "MOSHPIT_INVITE";
     if (is_ours && !is_known(program, option_of(variable))) unknown.push_back(variable);
   }
   return unknown;

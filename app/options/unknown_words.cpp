@@ -78,9 +78,11 @@ void check_words(const CLI::App& program, const std::vector<std::string>& argume
   std::string before = program.get_name();
   for (const std::string& argument : arguments) {
     if (argument.empty()) throw CLI::ValidationError("Missing value after " + before);
-    if (command->get_name() == "run" && argument.starts_with("moshpit1:")) {
+    if (command->get_name() == "run" &&
+        (argument.starts_with("moshpit1:") || argument.starts_with("moshpit2:"))) {
       throw CLI::ValidationError(
-          "That is an invite, but 'moshpit run' starts a new run. Use 'moshpit join INVITE'.");
+          "That is an invite, which 'moshpit run' takes only from MOSHPIT_INVITE or --invite-file. "
+          "Use one of those, or 'moshpit join INVITE'.");
     }
     before = argument;
     const bool is_option = argument.starts_with("-");

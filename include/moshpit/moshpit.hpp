@@ -8,6 +8,7 @@
 #include "moshpit/grid.hpp"
 #include "moshpit/ids.hpp"
 #include "moshpit/invite.hpp"
+#include "moshpit/meeting.hpp"
 #include "moshpit/peer.hpp"
 #include "moshpit/report.hpp"
 #include "moshpit/result.hpp"

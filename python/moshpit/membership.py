@@ -8,8 +8,10 @@ from typing import Any, Optional
 
 from moshpit import Error, log
 from moshpit._moshpit import Checkpoint, Peer, StepReport, Trainer
+from moshpit.arrival import arrive
 from moshpit.log import logger
 from moshpit.monitor import Monitor
+from moshpit.own_folder import OwnFolder
 from moshpit.relay import Relay
 from moshpit.run_settings import RunSettings, steps_per_period
 from moshpit.shared_folder import SharedFolder
@@ -31,6 +33,7 @@ class Membership:
         me = weakref.proxy(self)  # the garbage collector cannot see through a Trainer
         self._relay: Any = Relay(model, ranks, lambda: me.steps_done(), lambda: me.interrupt())
         self._folder: Optional[SharedFolder] = None
+        self._own: Optional[OwnFolder] = None
         self._monitor: Optional[Monitor] = None
         self._steps_of_whole_periods = settings.steps
         self._loss: Optional[float] = None
@@ -70,6 +73,8 @@ class Membership:
         self._warn_of_same_batches()
         if self._folder:
             self._folder.keep(self.trainer, self._checkpoint_every)
+        if self._own:
+            self._own.keep(self.trainer, self._checkpoint_every)
 
     def finish_if_due(self) -> None:
         """Makes the run's last averaging steps, after which all peers hold the same model."""
@@ -85,6 +90,8 @@ class Membership:
             self._finish_in(self._folder)
         else:
             self.trainer.finish()
+        if self._own:
+            self._own.close(self.trainer)
         self._monitor.stop()
         self.is_complete = True
         logger.info("The run is complete after %d steps.", self._settings.steps)
@@ -101,11 +108,14 @@ class Membership:
                 self.trainer.wait_for_step()
                 logger.info("Leaving the run at step %d of %d.", self.steps_done(),
                             self._settings.steps)
-            elif is_unfinished and self._folder:
+            elif is_unfinished and (self._folder or self._own):
                 logger.warning("Leaving the run without a checkpoint, because a step or a rank has "
                                "failed. The folder keeps its last one.")
             if self._folder:
                 self._folder.leave(self.trainer if is_unfinished and save else None)
+            if self._own:
+                self.interrupt()  # first, so that the other peers do not wait during the save
+                self._own.close(self.trainer if is_unfinished and save else None)
         finally:
             if self._monitor:
                 self._monitor.stop()
@@ -132,7 +142,7 @@ class Membership:
         self._settings.check(plan)
         period = steps_per_period(plan)
         self._steps_of_whole_periods = math.ceil(self._settings.steps / period) * period
-        if self.peer.started_the_run:
+        if self.peer.started_the_run and not self._settings.invite:
             how = ("other machines join through the folder. To watch: moshpit status "
                    if self._folder else "to join or watch this run, set MOSHPIT_INVITE=")
             print(f"moshpit: {how}{self.peer.invite()}", file=sys.stderr, flush=True)
@@ -158,24 +168,15 @@ class Membership:
 
     def _open_peer(self) -> Optional[Checkpoint]:
         settings = self._settings
-        options = settings.peer_options
-        if settings.invite:
-            logger.info("Joining the run of the invite.")
-            self.peer = Peer.join_run(settings.invite, settings.model_name, **options)
-            return None
-        plan = settings.new_plan(self._relay)
         if settings.folder:
+            plan = settings.new_plan(self._relay)
             self._folder = SharedFolder(settings.folder)
-            self.peer, checkpoint = self._folder.take_part(plan, **options)
+            self.peer, checkpoint = self._folder.take_part(plan, **settings.peer_options)
             return checkpoint
-        if options.get("outbound_only"):
-            raise Error("invalid_argument", "A peer with outbound_only=True cannot start a run, "
-                                            "because nobody could join: pass an invite as `run`, "
-                                            "or set MOSHPIT_INVITE.")
-        if "advertise" not in options:
-            options = {"listen": "0.0.0.0:0", **options}
-        self.peer = Peer.start_run(plan, **options)
-        return None
+        if settings.checkpoints:
+            self._own = OwnFolder(settings.checkpoints)
+        self.peer, checkpoint = arrive(settings, self._relay, self._own)
+        return checkpoint
 
     def _note(self, reports: list[StepReport]) -> None:
         assert self._monitor is not None

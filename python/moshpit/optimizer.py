@@ -74,7 +74,10 @@ class Optimizer(Optimizers):
         batch_size: The samples behind one call of step() in this process, with all micro-batches
             of a gradient accumulation.
         run: A folder that all machines share and that gets the checkpoints, or an invite. The
-            default is $MOSHPIT_INVITE, or else a new run, whose invite is printed.
+            default is $MOSHPIT_INVITE, or else a new run, whose invite is printed. With an invite
+            from `moshpit invite new`, the machines also agree on who starts or resumes the run.
+        checkpoints: A folder of this machine alone, for a run without a shared folder. The run
+            resumes from the newest checkpoint in it.
         scheduler: A scheduler of the inner optimizer, or a function that takes the inner optimizer
             and returns one; or a list. See follow().
         max_grad_norm: Clips the gradient that the step takes: in collective mode, the mean.
@@ -93,14 +96,15 @@ class Optimizer(Optimizers):
                  run: RunArgument = None, scheduler: Any = None,
                  max_grad_norm: Optional[float] = None, checkpoint_every: float = 60.0,
                  timeout: float = 30.0, average_moments: bool = True,
-                 also_average: Iterable[str] = (), **options: Any) -> None:
+                 also_average: Iterable[str] = (), checkpoints: RunArgument = None,
+                 **options: Any) -> None:
         if not isinstance(model, Module):
             raise Error("invalid_argument", "The first argument must be the model, and the second "
                                             "its optimizer: Optimizer(model, AdamW(...), ...).")
         self._prepared = prepared_of(optimizer)
         super().__init__(self._prepared.inner if self._prepared else optimizer)
         self.inner = as_one(self.members)
-        settings = RunSettings(run, steps, options)
+        settings = RunSettings(run, steps, options, checkpoints)
         self.steps = settings.steps
         self.batch_size = positive_number("batch_size", batch_size)
         self._next_batch_size: Optional[float] = None

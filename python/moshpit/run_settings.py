@@ -12,6 +12,7 @@ from moshpit._moshpit import PeerOptions, RunPlan, plan_for, steps_for
 RunArgument = Union[str, "os.PathLike[str]", None]
 
 _INVITE = re.compile(r"moshpit\d+:")
+_INVITE_FILE_LIMIT = 8192  # several times the longest invite
 _ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
 
 _STEPS_PER_FRAGMENT = 5  # enough to hide the latency of a round and to let slow peers keep up
@@ -23,9 +24,14 @@ _PERIOD_OF_DILOCO = 500  # its momentum of 0.9 is too much for short periods
 
 
 class RunSettings:
-    def __init__(self, run: RunArgument, steps: object, keywords: dict[str, Any]) -> None:
+    def __init__(self, run: RunArgument, steps: object, keywords: dict[str, Any],
+                 checkpoints: RunArgument = None) -> None:
         self.steps = whole_number("steps", steps)
         self.invite, self.folder = _invite_or_folder(run)
+        self.checkpoints = os.fspath(checkpoints) if checkpoints else None
+        if self.folder and self.checkpoints:
+            raise Error("invalid_argument", f"run='{self.folder}' is a shared folder, which gets "
+                                            "the checkpoints: leave out `checkpoints`.")
         self.peer_options = {key: value for key, value in keywords.items()
                              if _is_field(PeerOptions, key)}
         self._fields = {key: value for key, value in keywords.items() if _is_field(RunPlan, key)}
@@ -109,7 +115,7 @@ def _length_of(plan: RunPlan) -> str:
 
 def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
     if run is None or run == "":
-        return _cleaned(os.environ.get("MOSHPIT_INVITE", "")) or None, None
+        return _invite_of_environment(), None
     text = os.fspath(run)
     if _INVITE.search(text):  # also a damaged one: a password must not become a folder's name
         return _cleaned(text), None
@@ -121,6 +127,21 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
         log.warn(f"MOSHPIT_INVITE is ignored, because run='{text}' names a folder. Mount that "
                  "folder on all machines, or leave out `run` to join by the invite.")
     return None, text
+
+
+def _invite_of_environment() -> Optional[str]:
+    file = os.environ.get("MOSHPIT_INVITE_FILE")
+    if not file:
+        return _cleaned(os.environ.get("MOSHPIT_INVITE", "")) or None
+    try:
+        with open(file, encoding="utf-8-sig", errors="replace") as stream:
+            text = _cleaned(stream.read(_INVITE_FILE_LIMIT))
+    except OSError as error:
+        raise Error("invalid_argument", f"Cannot read the invite file {file} ({error.strerror}): "
+                                        "correct MOSHPIT_INVITE_FILE.") from error
+    if not _INVITE.search(text):
+        raise Error("invalid_argument", f"{file} contains no invite: correct MOSHPIT_INVITE_FILE.")
+    return text
 
 
 def _cleaned(invite: str) -> str:

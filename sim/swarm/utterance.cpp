@@ -35,6 +35,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
       return or_unreadable(decode_dial_back_question(payload));
     case Protocol::reduce:
     case Protocol::census:
+    case Protocol::meeting:
       break;
   }
   return Unreadable{};
@@ -63,6 +64,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
       return or_unreadable(decode_dial_back_answer(payload));
     case Protocol::reduce:
     case Protocol::census:
+    case Protocol::meeting:
       break;
   }
   return Unreadable{};
@@ -83,6 +85,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
       return or_unreadable(decode_roll_entry(payload));
     case Protocol::train:
     case Protocol::dial_back:
+    case Protocol::meeting:
       break;
   }
   return Unreadable{};

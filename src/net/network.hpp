@@ -38,6 +38,7 @@ enum class Protocol : std::uint8_t {
   shape = 5,
   dial_back = 6,
   census = 7,
+  meeting = 8,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or

@@ -1,5 +1,7 @@
 #include "net/tcp_transport.hpp"
 
+#include <utility>
+
 #include "base/assert.hpp"
 #include "net/listen_address.hpp"
 #include "net/tcp_dial.hpp"
@@ -20,6 +22,7 @@ class TcpTransport::State {
   std::string host;                // where it listens
   std::vector<Address> addresses;  // what that means now
   std::optional<Address> advertised;
+  bool has_new_address = false;  // which moved() has not reported yet
   std::optional<TcpListener> listener;
 };
 
@@ -43,10 +46,12 @@ TcpTransport::~TcpTransport() = default;
 void TcpTransport::advertise(Address address) {
   MOSHPIT_ASSERT(state_->listener);
   state_->advertised = std::move(address);
+  state_->has_new_address = true;
 }
 
 // As a laptop does that is carried to another network.
 bool TcpTransport::moved() {
+  if (std::exchange(state_->has_new_address, false)) return true;
   if (!is_wildcard(state_->host)) return false;
   auto now = dialable_addresses(state_->host, state_->listener->port());
   if (now.empty() || now == state_->addresses) return false;

@@ -149,6 +149,7 @@ void Peer::Door::leave() {
   auto parted = reply.result();
   loop_.post([&] {
     tasks_->cancel();
+    rendezvous_.reset();
     const Time until = loop_.loop().now() + leaving_takes;
     tasks_->spawn(deliver(std::move(reply), participant_->leave(until)));
   });
@@ -209,6 +210,7 @@ Task<> Peer::Door::run_step(StepRequest request, StepPromise promise) {
 
 // One address of each peer, this one first; then its others, as those of a second network.
 Invite Peer::Door::invite() {
+  if (premade_) return *premade_;
   Invite invite{run_, secret_, {}};
   const auto add = [&](const Address& address) {
     if (invite.addresses.size() == Invite::most_addresses) return;

@@ -15,11 +15,13 @@
 #include "base/bytes.hpp"
 #include "loop/real_loop.hpp"
 #include "loop/task_group.hpp"
+#include "moshpit/meeting.hpp"
 #include "moshpit/peer.hpp"
 #include "net/identity.hpp"
 #include "net/tcp_transport.hpp"
 #include "peer/notice_board.hpp"
 #include "peer/participant.hpp"
+#include "peer/rendezvous.hpp"
 #include "peer/step_handle.hpp"
 
 namespace moshpit {
@@ -28,6 +30,15 @@ class Peer::Door {
  public:
   static Result<std::unique_ptr<Door>> open(const PeerOptions& options, RunId run, Bytes secret);
   ~Door();
+
+  // meet() with a pre-made invite (door_meeting.cpp).
+  static Result<Peer> meet(const Invite& invite, const Arrival& arrival, const PeerOptions& options,
+                           const WhileWaiting& while_waiting);
+  // The same for code outside of Peer, which cannot name this class.
+  friend Result<Peer> meet_at_door(const Invite& invite, const Arrival& arrival,
+                                   const PeerOptions& options, const WhileWaiting& while_waiting) {
+    return meet(invite, arrival, options, while_waiting);
+  }
 
   // Calls function(participant) on the loop's thread and returns what it returns.
   template <class Function>
@@ -112,6 +123,8 @@ class Peer::Door {
     auto value = co_await running;
     reply.tell(std::move(value));
   }
+  static Result<std::unique_ptr<Door>> open_to_meet(const Invite& invite, PeerOptions options);
+  void begin_rendezvous(const Invite& invite, const Arrival& arrival, const PeerOptions& options);
   Task<> run_step(StepRequest request, StepPromise promise);
   Task<> mirror_clock();
   bool hash_apart(const RunState& state);
@@ -125,6 +138,8 @@ class Peer::Door {
   Bandwidth bandwidth_;
   RunPlan plan_;
   bool started_the_run_ = false;
+  std::optional<Invite> premade_;     // that this peer came with
+  bool missed_meeting_port_ = false;  // because another process had it
   std::mutex downloading_;
   NoticeBoard notices_;
   std::atomic<std::uint64_t> newest_step_{0};
@@ -134,6 +149,7 @@ class Peer::Door {
   // These live on the loop's thread and are destroyed there, the last first.
   std::unique_ptr<TcpTransport> transport_;
   std::optional<Participant> participant_;
+  std::optional<Rendezvous> rendezvous_;
   std::optional<TaskGroup> tasks_;
   std::thread thread_;
   std::mutex offering_;
@@ -141,5 +157,8 @@ class Peer::Door {
   std::optional<HashedState> offered_;  // the latest, for its digests; of whichever thread hashes
   std::jthread hashing_;                // ends while the loop's thread still answers it
 };
+
+inline Result<Peer> meet_at_door(const Invite& invite, const Arrival& arrival,
+                                 const PeerOptions& options, const WhileWaiting& while_waiting);
 
 }  // namespace moshpit

@@ -100,6 +100,7 @@ Task<Result<PlanAnswer>> Entrance::try_all(const Application& application, Time 
     if (*answer) {
       const RunPlan& told = (*answer)->plan.plan;
       auto conflict = disagreement(told, application.model, application.elements);
+      if (!conflict && application.objection) conflict = application.objection(told);
       if (conflict) co_return *std::move(conflict);
       auto plan = co_await enter_through(**std::move(answer), application, deadline);
       if (plan) co_return *std::move(plan);
@@ -116,10 +117,16 @@ Error Entrance::nobody_lets_in(const Application& application) const {
   return linked.empty() ? nobody_there(application.addresses) : only_joins(linked.front().id);
 }
 
-// Those who have connected to this peer come first. None has begun.
+// Those who have connected to this peer come before the addresses. None has begun.
 std::vector<Entrance::WayIn> Entrance::ways_in(const Application& application, Time deadline) {
   std::vector<WayIn> ways;
+  for (const Contact& member : application.members) {
+    ways.push_back(ask(member, application, deadline));
+  }
   for (const Contact& member : network_.connected_peers()) {
+    // With a pre-made invite, a watcher may be left over from before the run was resumed.
+    const bool only_watches = network_.is_observer(member.id) && member.addresses.empty();
+    if (only_watches && !application.members.empty()) continue;
     ways.push_back(ask(member, application, deadline));
   }
   for (const Address& address : application.addresses) {
@@ -183,7 +190,8 @@ Task<PlanAnswer> Entrance::compare(Answer first, const Application& application,
   }
   for (std::size_t heard = 0; heard < others.size(); ++heard) {
     auto answer = co_await answers.receive_until(until);
-    if (answer && *answer) told.push_back(std::move((*answer)->plan));
+    const bool counts = answer && *answer && (*answer)->plan.plan == told.front().plan;
+    if (counts) told.push_back(std::move((*answer)->plan));
   }
   std::ranges::sort(told, std::greater<>(), &PlanAnswer::clock);
   co_return std::move(told[std::min<std::size_t>(1, told.size() - 1)]);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,6 +32,9 @@ struct Application {
   // The run is named after its plan, and no other plan is taken. Where there is none, as in the
   // simulated world, runs have any name.
   std::optional<Invite> invite{};
+  std::vector<Contact> members{};  // that a meeting point has named: they are asked first
+  // Refuses a run by its plan, before this peer takes a place in it.
+  std::function<std::optional<Error>(const RunPlan&)> objection{};
 };
 
 class Entrance {

@@ -6,13 +6,15 @@
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
 #include "peer/pasted_invite.hpp"
+#include "peer/premade_invite.hpp"
 
 namespace moshpit {
 namespace {
 
 constexpr std::string_view prefix = "moshpit1:";
-constexpr std::size_t longest_address = 255;  // one byte tells its length
-constexpr std::size_t checksum_size = 4;      // against typing and half a copy, not against malice
+constexpr std::string_view premade_prefix = "moshpit2:";  // its secret determines the run id
+constexpr std::size_t longest_address = 255;              // one byte tells its length
+constexpr std::size_t checksum_size = 4;  // against typing and half a copy, not against malice
 
 constexpr std::string_view alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -64,14 +66,15 @@ class Reader {
   ByteView rest_;
 };
 
-std::optional<Invite> read_payload(ByteView payload) {
+std::optional<Invite> read_payload(ByteView payload, bool premade) {
   Reader reader(payload);
-  const auto run = reader.take(32);
+  const auto run = reader.take(premade ? 0 : 32);
   const auto secret = reader.take(Invite::secret_size);
   if (!run || !secret) return std::nullopt;
   Invite invite;
   std::copy(run->begin(), run->end(), invite.run.bytes.begin());
   invite.secret = to_bytes(*secret);
+  if (premade) invite.run = premade_run_id(invite.secret);
   while (!reader.empty()) {
     const auto size = reader.take(1);
     const auto text = reader.take(std::to_integer<std::size_t>((*size)[0]));
@@ -85,13 +88,14 @@ std::optional<Invite> read_payload(ByteView payload) {
 Error not_an_invite() {
   return Error(ErrorCode::invalid_argument,
                "The invite is incomplete or invalid: copy the whole string that begins with "
-               "'moshpit1:'. Any peer of the run can print it.");
+               "'moshpit1:' or 'moshpit2:'. Any peer of the run can print it.");
 }
 
 }  // namespace
 
 std::string Invite::text() const {
-  Bytes payload(run.bytes.begin(), run.bytes.end());
+  const bool premade = run == premade_run_id(secret);
+  Bytes payload = premade ? Bytes() : to_bytes(run.bytes);
   append(payload, secret);
   std::size_t written = 0;
   for (const std::string& address : addresses) {
@@ -102,19 +106,20 @@ std::string Invite::text() const {
   }
   const Digest digest = sha256(payload);
   append(payload, checksum_of(digest));
-  return std::string(prefix) + to_base64(payload);
+  return std::string(premade ? premade_prefix : prefix) + to_base64(payload);
 }
 
 namespace {
 
 Result<Invite> parse_exactly(std::string_view text) {
-  if (!text.starts_with(prefix)) return not_an_invite();
+  const bool premade = text.starts_with(premade_prefix);
+  if (!premade && !text.starts_with(prefix)) return not_an_invite();
   const auto bytes = from_base64(text.substr(prefix.size()));
   if (!bytes || bytes->size() < checksum_size) return not_an_invite();
   const ByteView payload = ByteView(*bytes).first(bytes->size() - checksum_size);
   const Digest digest = sha256(payload);
   const bool intact = std::ranges::equal(checksum_of(digest), ByteView(*bytes).last(checksum_size));
-  auto invite = intact ? read_payload(payload) : std::nullopt;
+  auto invite = intact ? read_payload(payload, premade) : std::nullopt;
   if (!invite) return not_an_invite();
   return *std::move(invite);
 }

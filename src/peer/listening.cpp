@@ -4,6 +4,7 @@
 
 #include "base/address.hpp"
 #include "base/typed_address.hpp"
+#include "net/own_host.hpp"
 
 namespace moshpit {
 namespace {
@@ -39,6 +40,21 @@ std::string where_to_listen(const PeerOptions& options, const Invite* joins) {
   const bool others_dial = joins && !options.observer && reach_of(*joins) != Reach::machine;
   if (!others_dial) return "127.0.0.1:0";
   return meets_ipv6 ? "[::]:0" : "0.0.0.0:0";
+}
+
+std::vector<MeetingPort> meeting_ports(const PeerOptions& options, const Invite& invite) {
+  if (options.outbound_only || !options.listen.empty() || !options.advertise.empty()) return {};
+  const bool stays_here = reach_of(invite) == Reach::machine;
+  const std::string wildcard = names_ipv6(invite) ? "::" : "0.0.0.0";
+  std::vector<MeetingPort> ports;
+  for (const std::string& text : invite.addresses) {
+    const auto point = Address::parse(text);
+    if (!point) continue;
+    const Address listen{stays_here ? point->host : wildcard, point->port};
+    ports.push_back({listen.text(), is_own_host(point->host)});
+  }
+  std::ranges::stable_partition(ports, &MeetingPort::is_certain);
+  return ports;
 }
 
 }  // namespace moshpit

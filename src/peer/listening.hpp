@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "moshpit/invite.hpp"
 #include "moshpit/peer.hpp"
@@ -16,5 +17,14 @@ Reach reach_of(const Invite& invite);
 // HOST:PORT. Whoever joins a run on other machines is to be reached from there too, or the run
 // hangs on those who are. `joins`: the invite to it; null: this peer starts a run.
 std::string where_to_listen(const PeerOptions& options, const Invite* joins);
+
+struct MeetingPort {
+  std::string listen;  // HOST:PORT
+  bool is_certain;     // the meeting point is this machine; behind NAT that cannot be seen
+};
+
+// Where a peer with this pre-made invite tries to listen, in this order, before it falls back on
+// where_to_listen(). Empty if the options say where. Resolves host names, so it may block.
+std::vector<MeetingPort> meeting_ports(const PeerOptions& options, const Invite& invite);
 
 }  // namespace moshpit

@@ -80,6 +80,7 @@ class Participant {
   std::string advice() const { return dial_back_.advice(); }
   Network& network() { return network_; }
   const Network& network() const { return network_; }
+  DialBack& dial_back() { return dial_back_; }
   KademliaDirectory& directory() { return directory_; }
 
  private:

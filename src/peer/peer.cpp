@@ -125,6 +125,11 @@ Result<Peer> Peer::start_run(RunPlan plan, PeerOptions options, std::uint64_t st
 
 Result<Peer> Peer::join_run(const Invite& invite, std::string model, std::uint64_t elements,
                             PeerOptions options) {
+  const Duration patience = options.comes_back ? coming_back_takes : joining_takes;
+  if (is_premade(invite)) {
+    const Arrival arrival{.model = std::move(model), .elements = elements, .timeout = patience};
+    return Door::meet(invite, arrival, options, {});
+  }
   auto addresses = parse_addresses(invite.addresses);
   if (!addresses) return addresses.error();
   options.listen = where_to_listen(options, &invite);
@@ -137,7 +142,6 @@ Result<Peer> Peer::join_run(const Invite& invite, std::string model, std::uint64
                           .observer = options.observer,
                           .comes_back = options.comes_back,
                           .invite = invite};
-  const Duration patience = options.comes_back ? coming_back_takes : joining_takes;
   const auto joined = (*door)->run<Result<void>>(left(), [&](Participant& participant, Time now) {
     return participant.join(std::move(application), now + patience);
   });

@@ -398,7 +398,8 @@ class Checkpoints(ProgramTest):
             told += events(run("export", folder, f"{folder}/model.safetensors", "--json").stdout)
         documented = documented_events()
         self.assertEqual({event["event"] for event in told} - {"warning"},
-                         set(documented) - {"unreachable", "left_out", "comeback", "warning"})
+                         set(documented) - {"unreachable", "left_out", "comeback", "warning",
+                                            "waiting", "invite"})
         for event in told:
             self.assertEqual(set(event) - {"event"}, documented[event["event"]], event)
 

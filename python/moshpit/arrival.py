@@ -1,0 +1,64 @@
+"""Opens the peer of an Optimizer that has no shared folder: it joins, resumes or starts a run."""
+
+from typing import Any, Optional
+
+from moshpit import Error
+from moshpit._moshpit import Checkpoint, Peer, RunPlan
+from moshpit.log import logger
+from moshpit.own_folder import OwnFolder
+from moshpit.run_settings import RunSettings
+
+
+def arrive(settings: RunSettings, model: Any,
+           folder: Optional[OwnFolder]) -> tuple[Peer, Optional[Checkpoint]]:
+    """Returns the peer, and the checkpoint to pass to Trainer."""
+    checkpoint = folder.load() if folder else None
+    if settings.invite and not settings.invite.startswith("moshpit2:"):
+        logger.info("Joining the run of the invite.")
+        peer = Peer.meet(settings.invite, model=settings.model_name, on_wait=_tell,
+                         **settings.peer_options)
+        if folder and checkpoint:
+            _check_is_of_the_run(folder, checkpoint, peer)
+        return peer, checkpoint
+    plan = settings.new_plan(model)
+    if folder and checkpoint:
+        plan = folder.plan_to_resume(checkpoint, plan)
+    step = checkpoint.step if checkpoint else 0
+    if step >= plan.steps:  # the other machines have probably finished too
+        return Peer.start_run(plan, step), checkpoint
+    if settings.invite:
+        peer = Peer.meet(settings.invite, plan, step, on_wait=_tell, **settings.peer_options)
+    else:
+        peer = _start(plan, step, settings.peer_options)
+    if folder and checkpoint and peer.started_the_run:
+        logger.info("Resumed the run from the checkpoint in %s.", folder.path)
+    elif settings.invite:
+        logger.info("%s the run.", "Started" if peer.started_the_run else "Joined")
+    return peer, checkpoint
+
+
+def _tell(news: str) -> None:
+    logger.info("%s", news)
+
+
+def _start(plan: RunPlan, step: int, options: dict[str, Any]) -> Peer:
+    if options.get("outbound_only"):
+        raise Error("invalid_argument", "A peer with outbound_only=True cannot start a run, "
+                                        "because nobody could join: pass an invite as `run`, "
+                                        "or set MOSHPIT_INVITE.")
+    if "advertise" not in options:
+        options = {"listen": "0.0.0.0:0", **options}
+    return Peer.start_run(plan, step, **options)
+
+
+def _check_is_of_the_run(folder: OwnFolder, checkpoint: Checkpoint, peer: Peer) -> None:
+    """Otherwise the folder would mix the checkpoints of two runs."""
+    try:
+        folder.plan_to_resume(checkpoint, peer.plan)
+        if checkpoint.step > peer.snapshot().step:
+            raise Error("invalid_argument", f"The checkpoint in {folder.path} is ahead of the run: "
+                                            "resume from it without an invite, or pass another "
+                                            "folder as `checkpoints`.")
+    except Error:
+        peer.leave()
+        raise

@@ -1,0 +1,94 @@
+"""moshpit.Optimizer with a pre-made invite, and with a checkpoint folder of its own."""
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+import unittest
+from unittest import mock
+
+import moshpit
+from optimizer_runs import OptimizerRuns, batch_of, small_model, step, weights, wrap
+
+
+def new_invite():
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{probe.getsockname()[1]}"
+    command = [sys.executable, "-m", "moshpit", "invite", "new", address]
+    return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
+def train(optimizer, model):
+    while not optimizer.finished:
+        step(model, optimizer, batch_of(optimizer.seed, optimizer.steps_done))
+    return weights(model).tolist()
+
+
+def machine(folder, steps):
+    """Returns the step and the weights that it began with, and the final weights."""
+    model = small_model()
+    with wrap(model, steps=steps, checkpoints=folder, listen="", min_peers=3) as optimizer:
+        return optimizer.steps_done, weights(model).tolist(), train(optimizer, model)
+
+
+class PremadeInvite(OptimizerRuns):
+    def test_three_machines_make_one_run(self):
+        file = self.folder() / "invite"
+        file.write_text(new_invite())
+        folders = [self.folder() for _ in range(3)]
+        with mock.patch.dict(os.environ, MOSHPIT_INVITE_FILE=str(file)):
+            machines = [self.fork(machine, folder, 16) for folder in folders]
+            finals = [one.result()[2] for one in machines]
+            self.assertEqual(finals, [finals[0]] * 3)
+            # Nobody else is there, and a machine whose run is complete does not wait for them.
+            self.assertEqual(machine(folders[1], 16), (16, finals[0], finals[0]))
+
+    def test_the_run_resumes_from_the_newest_checkpoint(self):
+        older, newer = self.folder(), self.folder()
+        saved = {}
+        for folder, steps in ((older, 4), (newer, 12)):
+            model = small_model()
+            saved[folder] = train(self.wrap(model, steps=steps, checkpoints=folder), model)
+        invite = new_invite()
+        options = {"run": invite, "steps": 100, "listen": ""}
+
+        def stay(folder):
+            with wrap(small_model(), checkpoints=folder, **options):
+                signal.pause()
+
+        self.fork(stay, older)
+        self.fork(stay, newer)
+        model = small_model()
+        optimizer = self.wrap(model, **options)
+        self.assertEqual(weights(model).tolist(), saved[newer])
+        self.assertGreaterEqual(optimizer.steps_done, 12)
+        with self.assertRaisesRegex(moshpit.Error, "period is 4 and not 2"):
+            self.wrap(small_model(), period=2, **options)
+
+    def test_a_wait_is_logged_and_can_be_interrupted(self):
+        with mock.patch("moshpit.arrival.logger.info") as info:
+            info.side_effect = lambda *_: os.kill(os.getpid(), signal.SIGINT)
+            with self.assertRaises(KeyboardInterrupt):
+                self.wrap(small_model(), run=new_invite(), listen="", outbound_only=True)
+        self.assertIn("Waiting for a meeting point", info.call_args.args[1])
+
+    def test_a_folder_belongs_to_one_peer_and_one_plan(self):
+        folder = self.folder()
+        model = small_model()
+        optimizer = self.wrap(model, checkpoints=folder)
+        with self.assertRaisesRegex(moshpit.Error, "its own folder"):
+            self.wrap(small_model(), checkpoints=folder)
+        for index in range(5):
+            step(model, optimizer, batch_of(index))
+        optimizer.close()
+        with self.assertRaisesRegex(moshpit.Error, f"period is 4 and not 2.*{folder}"):
+            self.wrap(small_model(), checkpoints=folder, period=2)
+        self.assertEqual(self.wrap(small_model(), checkpoints=folder).steps_done, 5)
+        with self.assertRaisesRegex(moshpit.Error, "leave out `checkpoints`"):
+            self.wrap(small_model(), run=self.folder(), checkpoints=folder)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,12 @@
+// Whether a host name or address means this machine. Any thread.
+#pragma once
+
+#include <string>
+
+namespace moshpit {
+
+// True if one of the host's addresses belongs to a network interface of this machine. Blocks while
+// a name is resolved.
+bool is_own_host(const std::string& host);
+
+}  // namespace moshpit

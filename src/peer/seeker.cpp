@@ -1,0 +1,68 @@
+#include "peer/seeker.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace moshpit {
+
+void Seeker::asks(std::size_t point, Time now) {
+  Point& known = points_.at(point);
+  known.asked = now;
+  known.failure.reset();
+  if (known.answer) known.answer->may_start = false;
+}
+
+void Seeker::answered(std::size_t point, CheckInAnswer answer) {
+  points_.at(point).answer = std::move(answer);
+}
+
+void Seeker::failed(std::size_t point, std::string reason) {
+  points_.at(point).answer.reset();
+  points_.at(point).failure = std::move(reason);
+}
+
+Seeker::Next Seeker::next(Time now) const {
+  if (!members().empty()) return Next::join;
+  const auto does_not_object = [now](const Point& point) {
+    return point.failure ||
+           (point.answer && point.answer->may_start && now - point.asked < permission_lasts);
+  };
+  return !are_all_down() && std::ranges::all_of(points_, does_not_object) ? Next::start
+                                                                          : Next::wait;
+}
+
+std::vector<Contact> Seeker::members() const {
+  std::vector<Contact> all;
+  for (const Point& point : points_) {
+    if (!point.answer) continue;
+    for (const Contact& member : point.answer->members) {
+      if (std::ranges::count(all, member.id, &Contact::id) == 0) all.push_back(member);
+    }
+  }
+  return all;
+}
+
+std::uint32_t Seeker::supporters() const {
+  std::uint32_t most = 0;
+  for (const Point& point : points_) {
+    if (point.answer) most = std::max(most, point.answer->supporters);
+  }
+  return most;
+}
+
+bool Seeker::are_all_down() const {
+  return std::ranges::all_of(points_, [](const Point& point) { return point.failure.has_value(); });
+}
+
+std::string Seeker::explain() const {
+  if (!members().empty()) return "Found the run. Connecting to its peers.";
+  if (std::ranges::any_of(points_, [](const Point& point) { return point.answer.has_value(); })) {
+    return "A meeting point answers, but there is no run yet. Waiting for it to start.";
+  }
+  if (!are_all_down()) return "";
+  std::string message = "Waiting for a meeting point of the invite.";
+  for (const Point& point : points_) message += " " + point.failure.value_or("");
+  return message;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+"""Real processes with a pre-made invite: one command starts, joins and resumes the run.
+
+invite_test.py PATH_OF_MOSHPIT [unittest arguments]
+
+REPEAT=20 in the environment repeats the test with eight machines so often.
+"""
+
+import os
+import pathlib
+import socket
+import tempfile
+import unittest
+from unittest import mock
+
+from program_test import ProgramTest, events, run, write_images
+
+REPEAT = int(os.environ.get("REPEAT", "1"))
+MACHINES = 8
+COMMAND = ("run", "--hidden", "4", "--steps", "1000000000", "--cpu-limit", "0.02")
+
+
+def free_address():
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{probe.getsockname()[1]}"
+
+
+def checkpoints(folder):
+    return sorted(folder.glob("step-*.checkpoint"))
+
+
+def step_of(file):
+    return int(file.stem.removeprefix("step-"))
+
+
+class PremadeInvite(ProgramTest):
+    def setUp(self):
+        temporary = tempfile.TemporaryDirectory()
+        self.addCleanup(temporary.cleanup)
+        self.folder = pathlib.Path(temporary.name)
+        write_images(self.folder)  # much less work than the synthetic digits
+        self.command = (*COMMAND, "--data", self.folder)
+
+    def start_all(self, folders):
+        """Returns the machines, and the index and the step of the one that started the run."""
+        machines = [
+            self.member(*self.command, "--checkpoints", folder, "--checkpoint-seconds", "0")
+            for folder in folders
+        ]
+        joined = [machine.next("member") for machine in machines]
+        starters = [i for i, event in enumerate(joined) if event["started"]]
+        self.assertEqual(len(starters), 1, joined)
+        while len(machines[0].next("round")["members"]) < MACHINES:
+            pass
+        return machines, starters[0], joined[starters[0]]["step"]
+
+    def start_kill_and_resume(self, repetition):
+        folders = [self.folder / f"{repetition}-{i}" for i in range(MACHINES)]
+        machines, _, step = self.start_all(folders)
+        self.assertEqual(step, 0)
+        self.refused(run(*self.command, "--lr", "0.5"), "lr is 0.05 and not 0.5")
+        ahead = (repetition + 3) % MACHINES
+        while len(checkpoints(folders[ahead])) < 2:
+            machines[ahead].next("checkpoint")
+        for machine in machines:
+            machine.leave()
+        newest = step_of(checkpoints(folders[ahead])[-1])
+        for folder in folders:
+            for file in checkpoints(folder):
+                if folder != folders[ahead] and step_of(file) >= newest:
+                    file.unlink()
+
+        machines, starter, step = self.start_all(folders)
+        self.assertEqual((starter, step), (ahead, newest))
+        status = events(run("status", "--json").stdout)[0]
+        self.assertEqual(len(status["members"]), MACHINES)
+        for machine in machines:
+            machine.leave()
+
+    def test_eight_machines_make_one_run_and_resume_it(self):
+        for repetition in range(REPEAT):
+            invite = run("invite", "new", free_address(), free_address()).stdout
+            with mock.patch.dict(os.environ, MOSHPIT_INVITE=invite):
+                self.start_kill_and_resume(repetition)
+
+    def test_a_machine_says_what_it_waits_for(self):
+        address = free_address()
+        file = self.folder / "invite"
+        file.write_text(run("invite", "new", address).stdout)
+        for command in (self.command, ("join",)):
+            machine = self.member(*command, "--invite-file", file, "--outbound-only")
+            self.assertIn(address, machine.next("waiting")["message"])
+
+    def test_a_missing_or_wrong_invite_is_named(self):
+        file = self.folder / "invite"
+        self.refused(run("invite", "new", "0.0.0.0:4000"), "0.0.0.0:4000")
+        self.refused(run("join", MOSHPIT_INVITE=""), "MOSHPIT_INVITE", "--invite-file")
+        for command in ("run", "join", "status", "watch"):
+            self.refused(run(command, "--invite-file", file), str(file), "No such file")
+            self.refused(run(command, MOSHPIT_INVITE="moshpit2:abc"), "MOSHPIT_INVITE: ", "invalid")
+
+
+if __name__ == "__main__":
+    unittest.main()
