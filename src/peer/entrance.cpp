@@ -180,7 +180,11 @@ Task<std::optional<PlanAnswer>> Entrance::enter_through(Answer first,
 // believed. So one member's word is not enough here: as of states (state_choice.hpp), the step
 // counts that two have reached. Where nobody else is, it has to do.
 Task<PlanAnswer> Entrance::compare(Answer first, const Application& application, Time deadline) {
-  const std::vector<Contact> others = others_than(first.member.id);
+  std::vector<Contact> others = others_than(first.member.id);
+  // With a pre-made invite, an observer may know the step of before the run was resumed.
+  std::erase_if(others, [&](const Contact& other) {
+    return !application.members.empty() && network_.is_observer(other.id);
+  });
   std::vector<PlanAnswer> told{std::move(first.plan)};
   const Time until = std::min(deadline, network_.loop().now() + comparing_takes);
   Answers answers(network_.loop());

@@ -26,19 +26,22 @@ CheckInAnswer MeetingPoint::check_in(const Contact& from, const CheckIn& said, T
     return other.role == VisitorRole::candidate && other.plan_digest == said.plan_digest;
   };
   answer.supporters = static_cast<std::uint32_t>(std::ranges::count_if(visitors_, supports));
-  answer.may_start = answer.members.empty() && !permitted_ && is_chosen(from.id, now);
+  answer.may_start = !permitted_ && is_chosen(from.id, now);
   if (answer.may_start) permitted_ = from.id;
   return answer;
 }
 
 // Reachable members come first, and of those the ones that were seen last. A member hears only of
-// those with its own plan, because it merges its run with theirs.
+// those with its own plan, because it merges its run with theirs. Others hear only of members that
+// were alive after they came, or they would join what is left of a run whose trainers are all dead.
 std::vector<Contact> MeetingPoint::members_for(const Contact& from, const CheckIn& said) const {
   std::vector<const Visitor*> members;
   for (const auto& [id, visitor] : visitors_) {
     if (visitor.said.role != VisitorRole::member || id == from.id) continue;
-    if (said.role == VisitorRole::member && said.plan_digest != visitor.said.plan_digest) continue;
-    members.push_back(&visitor);
+    const bool counts = said.role == VisitorRole::member
+                            ? said.plan_digest == visitor.said.plan_digest
+                            : visitor.last >= visitors_.at(from.id).since;
+    if (counts) members.push_back(&visitor);
   }
   std::ranges::sort(members, std::greater<>(), [](const Visitor* member) {
     return std::tuple(!member->contact.addresses.empty(), member->last, member->contact.id);
@@ -61,6 +64,7 @@ bool MeetingPoint::is_chosen(const PeerId& candidate, Time now) const {
   const auto own_rank = rank(visitors_.at(candidate));
   bool has_gathered = false;
   for (const auto& [id, visitor] : visitors_) {
+    if (visitor.said.role == VisitorRole::member) return false;
     if (visitor.said.role != VisitorRole::candidate) continue;
     if (rank(visitor) > own_rank) return false;
     has_gathered = has_gathered || now - visitor.since >= gathering_takes;

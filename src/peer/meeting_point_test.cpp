@@ -80,6 +80,14 @@ TEST_F(MeetingPointTest, NobodyStartsWhileAMemberChecksIn) {
   EXPECT_TRUE(at(10s, 2, candidate(9)).may_start);
 }
 
+TEST_F(MeetingPointTest, AMemberIsNamedOnlyIfItWasAliveAfterTheVisitorCame) {
+  at(0s, 1, member);
+  at(1s, 2, candidate());
+  EXPECT_EQ(at(7s, 2, candidate()), (CheckInAnswer{.may_start = false, .supporters = 1}));
+  at(7s, 1, member);
+  EXPECT_EQ(at(8s, 2, candidate()).members, std::vector{visitor(1)});
+}
+
 TEST_F(MeetingPointTest, ARestartedMemberDoesNotWaitForItself) {
   at(0s, 1, member);
   at(6s, 1, member);
@@ -96,6 +104,7 @@ TEST_F(MeetingPointTest, AJoinerNeitherStartsNorHoldsUpACandidate) {
 }
 
 TEST_F(MeetingPointTest, AFewMembersAreNamedAndTheReachableOnesFirst) {
+  at(0s, 20, candidate());
   at(0s, 1, member);
   for (int number = 2; number < 9; ++number) {
     point.check_in(visitor(number, false), member, Time() + 1s);

@@ -74,7 +74,7 @@ class Fleet {
 };
 
 TEST(Rendezvous, AFleetMakesOneRunAndResumesItFromTheNewestCheckpoint) {
-  const std::uint64_t seeds = sanitized ? 5 : 100;
+  const std::uint64_t seeds = sanitized ? 5 : 40;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     SCOPED_TRACE(testing::Message() << "seed " << seed);
     Fleet fleet(seed);

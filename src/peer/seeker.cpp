@@ -57,7 +57,7 @@ bool Seeker::are_all_down() const {
 std::string Seeker::explain() const {
   if (!members().empty()) return "Found the run. Connecting to its peers.";
   if (std::ranges::any_of(points_, [](const Point& point) { return point.answer.has_value(); })) {
-    return "A meeting point answers, but there is no run yet. Waiting for it to start.";
+    return "A meeting point answers. Waiting for the run to be found or started.";
   }
   if (!are_all_down()) return "";
   std::string message = "Waiting for a meeting point of the invite.";
