@@ -45,6 +45,7 @@ void declare_invite(CLI::App& program, int& exit_code) {
       ->add_option("meeting-points", options->meeting_points,
                    "One to five times HOST:PORT, of machines that the others can reach. At "
                    "least one must be up for a machine to start or join")
+      ->delimiter(',')
       ->required();
   command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(

@@ -1,6 +1,7 @@
 #include "peer/listening.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/address.hpp"
 #include "base/typed_address.hpp"
@@ -13,6 +14,12 @@ namespace {
 bool names_ipv6(const Invite& invite) {
   return std::ranges::any_of(invite.addresses,
                              [](const std::string& address) { return address.starts_with('['); });
+}
+
+// An address that cannot be read counts as having one, so that its error is not hidden.
+bool names_a_port(const std::string& address) {
+  const auto typed = typed_address(address);
+  return typed ? typed->port.has_value() : !address.empty();
 }
 
 }  // namespace
@@ -43,17 +50,22 @@ std::string where_to_listen(const PeerOptions& options, const Invite* joins) {
 }
 
 std::vector<MeetingPort> meeting_ports(const PeerOptions& options, const Invite& invite) {
-  if (options.outbound_only || !options.listen.empty() || !options.advertise.empty()) return {};
-  const bool stays_here = reach_of(invite) == Reach::machine;
+  if (options.outbound_only || names_a_port(options.listen) || names_a_port(options.advertise)) {
+    return {};
+  }
+  const bool names_a_host = !options.listen.empty() || !options.advertise.empty();
+  const bool stays_here = !names_a_host && reach_of(invite) == Reach::machine;
   const std::string wildcard = names_ipv6(invite) ? "::" : "0.0.0.0";
+  const std::string host =
+      names_a_host ? typed_address(where_to_listen(options, &invite))->host : wildcard;
   std::vector<MeetingPort> ports;
   for (const std::string& text : invite.addresses) {
     const auto point = Address::parse(text);
     if (!point) continue;
-    const Address listen{stays_here ? point->host : wildcard, point->port};
+    const Address listen{stays_here ? point->host : host, point->port};
     ports.push_back({listen.text(), is_own_host(point->host)});
   }
-  std::ranges::stable_partition(ports, &MeetingPort::is_certain);
+  std::stable_partition(ports.begin(), ports.end(), std::mem_fn(&MeetingPort::is_certain));
   return ports;
 }
 

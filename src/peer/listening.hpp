@@ -24,7 +24,7 @@ struct MeetingPort {
 };
 
 // Where a peer with this pre-made invite tries to listen, in this order, before it falls back on
-// where_to_listen(). Empty if the options say where. Resolves host names, so it may block.
+// where_to_listen(). Empty if the options name a port. Resolves host names, so it may block.
 std::vector<MeetingPort> meeting_ports(const PeerOptions& options, const Invite& invite);
 
 }  // namespace moshpit

@@ -46,5 +46,15 @@ TEST(Listening, CompletesWhatWasLeftOut) {
   EXPECT_EQ(listens({.listen = "10.0.0.5", .advertise = "example.org:4000"}), "10.0.0.5:4000");
 }
 
+TEST(Listening, AHostWithoutAPortTakesThatOfAMeetingPoint) {
+  const Invite invite = invite_to({"127.0.0.1:4000"});
+  EXPECT_EQ(meeting_ports({}, invite).at(0).listen, "127.0.0.1:4000");
+  EXPECT_EQ(meeting_ports({.listen = "::"}, invite).at(0).listen, "[::]:4000");
+  EXPECT_EQ(meeting_ports({.advertise = "example.org"}, invite).at(0).listen, "0.0.0.0:4000");
+  EXPECT_TRUE(meeting_ports({.listen = "5000"}, invite).empty());
+  EXPECT_TRUE(meeting_ports({.advertise = "example.org:5000"}, invite).empty());
+  EXPECT_TRUE(meeting_ports({.listen = "no address"}, invite).empty());
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/entropy.hpp"
+#include "base/typed_address.hpp"
+#include "base/typed_text.hpp"
 #include "net/listen_address.hpp"
 #include "peer/door.hpp"
 #include "peer/plan_terms.hpp"
@@ -42,6 +44,16 @@ Result<Peer> keep_joining(const Invite& invite, const Arrival& arrival, const Pe
   }
 }
 
+Result<std::string> typed_meeting_point(const std::string& text) {
+  const auto typed = typed_address(text);
+  if (!typed) return typed.error();
+  if (!typed->host.empty() && typed->port) return typed->completed("", 0).text();
+  return Error(ErrorCode::invalid_argument,
+               fmt::format("The meeting point '{}' has no {}: write HOST:PORT, such as {}.",
+                           printable(trimmed(text)), typed->port ? "host" : "port",
+                           typed->completed("node1", 4000).text()));
+}
+
 }  // namespace
 
 Result<void> check_meeting_points(const std::vector<std::string>& meeting_points) {
@@ -63,15 +75,16 @@ Result<void> check_meeting_points(const std::vector<std::string>& meeting_points
 }
 
 Result<Invite> new_invite(const std::vector<std::string>& meeting_points) {
-  if (const auto usable = check_meeting_points(meeting_points); !usable) return usable.error();
   Invite invite;
+  for (const std::string& text : meeting_points) {
+    const auto address = typed_meeting_point(text);
+    if (!address) return address.error();
+    if (std::ranges::count(invite.addresses, *address) == 0) invite.addresses.push_back(*address);
+  }
+  if (const auto usable = check_meeting_points(invite.addresses); !usable) return usable.error();
   invite.secret.resize(Invite::secret_size);
   fill_unpredictably(invite.secret);
   invite.run = premade_run_id(invite.secret);
-  for (const std::string& text : meeting_points) {
-    const std::string address = Address::parse(text)->text();
-    if (std::ranges::count(invite.addresses, address) == 0) invite.addresses.push_back(address);
-  }
   return invite;
 }
 

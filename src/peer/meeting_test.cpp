@@ -32,6 +32,14 @@ TEST(PremadeInvite, NeedsOneToFiveAddressesThatCanBeDialled) {
   }
 }
 
+TEST(PremadeInvite, ReadsAddressesAsTheyAreTyped) {
+  const std::vector<std::string> expected{"node1:4000", "10.0.0.10:4000"};
+  EXPECT_EQ(new_invite({"tcp://node1:4000", "10.0.0.010:4000\r", " node1:4000"})->addresses,
+            expected);
+  EXPECT_NE(new_invite({"node2"}).error().message().find("node2:4000"), std::string::npos);
+  EXPECT_NE(new_invite({"4000"}).error().message().find("has no host"), std::string::npos);
+}
+
 TEST(PlanTerms, NameWhatDiffersExceptForWhatIsUpToEachMachine) {
   RunPlan run;
   run.largest_group = 16;
