@@ -25,8 +25,10 @@ constexpr int deepest_enclosure = 4;
 
 std::optional<DataFormat> format_of(const fs::path& path) {
   if (is_folder(path / "train")) return DataFormat::image_folders;
-  if (has_cifar_files(path)) return DataFormat::cifar;
+  // Of several datasets in one folder, stored checkpoints were trained on the first in this order.
+  if (is_plain_file(path / "data_batch_1.bin")) return DataFormat::cifar;
   if (has_idx_files(path)) return DataFormat::idx;
+  if (has_cifar_files(path)) return DataFormat::cifar;
   // A folder training/ beside such files is more likely to hold logs.
   if (has_training_folder(path)) return DataFormat::image_folders;
   return std::nullopt;

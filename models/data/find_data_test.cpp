@@ -56,6 +56,13 @@ class FindData : public testing::Test {
                      testing::UnitTest::GetInstance()->current_test_info()->name();
 };
 
+TEST_F(FindData, IdxFilesWinOverFilesWithTheNamesOfCifar100) {
+  write_set("", 12);
+  write("train.bin");
+  write("test.bin");
+  EXPECT_EQ(read().classes, 13U);
+}
+
 TEST_F(FindData, TheOnlyDatasetBelowAFolder) {
   write("mnist.zip");
   EXPECT_TRUE(is_refused("mnist.zip is an archive"));
