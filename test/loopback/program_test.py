@@ -130,6 +130,19 @@ def write_blank_images(folder):
             file.write(struct.pack(">%dI" % len(header), *header) + content)
 
 
+def setUpModule():
+    """join tries for 60 s before it gives up, so it does that while the other tests run."""
+    global joining_in_vain
+    first = Member("run", "--hidden", "4", "--wait-for", "2")
+    started = first.next("member")
+    first.leave()
+    taken = socket.socket()  # or a peer of another test could get that port
+    unittest.addModuleCleanup(taken.close)
+    taken.bind(("127.0.0.1", int(started["addresses"][0].rpartition(":")[2])))
+    joining_in_vain = Member("join", started["invite"], "--hidden", "4")
+    unittest.addModuleCleanup(joining_in_vain.leave)
+
+
 class WrongInput(ProgramTest):
     def test_no_invite(self):
         self.refused(run("join", "moshpit1:abc"), "invite")
@@ -157,10 +170,11 @@ class WrongInput(ProgramTest):
         return "moshpit1:" + base64.urlsafe_b64encode(payload).decode().rstrip("=")
 
     def test_nobody_there(self):
-        member = self.member("run", "--hidden", "4")
-        invite = member.next("member")["invite"]
-        member.leave()
-        self.refused(run("join", invite, "--hidden", "4"), "invite")
+        self.assertIn("No peer answers", joining_in_vain.next("waiting")["message"])
+        process = joining_in_vain.process
+        process.wait(PATIENCE)
+        said = process.stderr.read()
+        self.refused(subprocess.CompletedProcess((), process.returncode, "", said), "invite")
 
     def test_port_in_use(self):
         with socket.socket() as taken:
