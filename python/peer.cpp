@@ -8,6 +8,7 @@
 #include <pybind11/stl/filesystem.h>
 
 #include "moshpit/meeting.hpp"
+#include "moshpit/typed_path.hpp"
 #include "python/conversions.hpp"
 #include "python/module.hpp"
 
@@ -266,6 +267,12 @@ void add_peer(py::module_& module) {
   add_options(module);
   module.def("_plan_to_resume", [](const RunPlan& of_checkpoint, const RunPlan& own) {
     return value_or_raise(plan_to_resume(of_checkpoint, own));
+  });
+  module.def("_invite_in", [](const py::bytes& text) {
+    return value_or_raise(Invite::parse(std::string(text))).text();
+  });
+  module.def("_typed_path", [](const std::filesystem::path& path) {
+    return std::filesystem::path(value_or_raise(typed_path(path.string())));
   });
   ::on_exit(&end_under_peers, nullptr);
   using MayBlock = py::call_guard<Unlocked>;

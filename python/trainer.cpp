@@ -8,6 +8,7 @@
 #include <thread>
 #include <type_traits>
 
+#include "moshpit/typed_path.hpp"
 #include "python/conversions.hpp"
 #include "python/module.hpp"
 
@@ -283,16 +284,20 @@ RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields)
 
 Result<std::string> save(const std::filesystem::path& folder, const Checkpoint& checkpoint,
                          std::size_t keep) {
-  return save_checkpoint(folder.string(), checkpoint, keep);
+  const auto path = typed_path(folder.string());
+  if (!path) return path.error();
+  return save_checkpoint(*path, checkpoint, keep);
 }
 
 Result<std::string> save_from(const std::filesystem::path& folder, PythonTrainer& trainer,
                               std::size_t keep) {
-  return trainer.work([&] { return trainer.trainer().save_checkpoint(folder.string(), keep); });
+  const auto path = typed_path(folder.string());
+  if (!path) return path.error();
+  return trainer.work([&] { return trainer.trainer().save_checkpoint(*path, keep); });
 }
 
 Checkpoint load_newest(const std::filesystem::path& folder) {
-  auto loaded = value_or_raise(load_newest_checkpoint(folder.string()));
+  auto loaded = value_or_raise(load_newest_checkpoint(value_or_raise(typed_path(folder.string()))));
   for (const std::string& sentence : loaded.skipped) {
     if (PyErr_WarnEx(PyExc_UserWarning, sentence.c_str(), 1) != 0) throw py::error_already_set();
   }

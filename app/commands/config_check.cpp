@@ -4,6 +4,7 @@
 #include <string>
 #include <system_error>
 #include <unistd.h>
+#include <vector>
 
 #include "app/commands/resume_check.hpp"
 #include "app/system/known_host.hpp"
@@ -11,6 +12,7 @@
 #include "app/training/training_files.hpp"
 #include "base/typed_address.hpp"
 #include "net/identity.hpp"
+#include "peer/listening.hpp"
 #include "peer/option_checks.hpp"
 #include "wire/plan_check.hpp"
 
@@ -78,6 +80,15 @@ std::optional<Error> problem_with_files(const ParticipationOptions& options) {
                                   ". Check that its folder exists and is writable.");
 }
 
+// What is wrong for every model.
+std::optional<Error> problem_with_own_data(const OwnData& data) {
+  if (std::error_code unknown;
+      !data.folder.empty() && !std::filesystem::exists(data.folder, unknown)) {
+    return Error(ErrorCode::io, data.folder + " does not exist. Pass another path with --data.");
+  }
+  return problem_with_data(RunSettings(), OwnData{"", data.shard, ""});
+}
+
 // The model is not built, so the plan gets a size that every mode accepts.
 std::optional<Error> problem_with_new_plan(const RunOptions& options) {
   const auto grid = first_grid(options);
@@ -104,16 +115,48 @@ Result<RunSettings> settings_to_train(const RunOptions& options) {
   return settings;
 }
 
+// With a pre-made invite. The model is not built, so the checkpoint's stands in for it.
+Result<RunSettings> settings_to_meet(const RunOptions& options) {
+  ParticipationOptions own = options.participation;
+  std::string& folder = own.training.checkpoints;
+  if (auto problem = problem_with_resume(options.resume, folder)) return *problem;
+  if (auto problem = problem_with_new_plan(options)) return *problem;
+  if (folder.empty()) folder = options.resume;
+  own.settings = completed(own.settings, settings_given(*own.command), own.training.batch);
+  if (folder.empty()) return own.settings;
+  const auto loaded = load_newest_checkpoint(folder);
+  if (!loaded) return own.settings;
+  const RunPlan& saved = loaded->checkpoint.plan;
+  RunPlan plan = with_options(saved, own.plan);
+  plan.grid = *first_grid(options);
+  plan.largest_group = options.grid.empty() ? options.group : 0;
+  if (const auto same = plan_to_continue(saved, plan, folder); !same) return same.error();
+  return settings_to_continue(saved, own);
+}
+
+// A pre-made invite can supply the port that --listen and --advertise leave out.
+ParticipationOptions as_met(ParticipationOptions options, const std::optional<Invite>& invite) {
+  if (!invite || !is_premade(*invite)) return options;
+  const std::vector<MeetingPort> ports = meeting_ports(options.peer, *invite);
+  if (!ports.empty()) options.peer.listen = ports.front().listen;
+  return options;
+}
+
 }  // namespace
 
 std::optional<Error> problem_with_run(const RunOptions& options) {
   const ParticipationOptions& own = options.participation;
-  if (auto problem = problem_with_addresses(own)) return problem;
+  const auto given = invite_to_run_with(options);
+  if (!given) return given.error();
+  const std::optional<Invite>& invite = *given;
+  if (auto problem = problem_with_addresses(as_met(own, invite))) return problem;
   if (auto problem = problem_with_files(own)) return problem;
   // An averaging check trains nothing, and its peers share one file of options.
   if (own.check.enabled) return problem_with_new_plan(options);
-  if (auto problem = check_entrance(own.peer)) return problem;
-  const auto settings = settings_to_train(options);
+  // This peer only joins, and the run says what it trains.
+  if (invite && !is_premade(*invite)) return problem_with_own_data(own.training.data);
+  if (auto problem = invite ? std::nullopt : check_entrance(own.peer)) return problem;
+  const auto settings = invite ? settings_to_meet(options) : settings_to_train(options);
   if (!settings) return settings.error();
   if (auto problem = problem_with_choices(*settings, own.training.data)) return problem;
   return problem_with_data(*settings, own.training.data);

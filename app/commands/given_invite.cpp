@@ -7,6 +7,9 @@
 #include <system_error>
 #include <utility>
 
+#include "base/typed_text.hpp"
+#include "moshpit/typed_path.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -15,12 +18,12 @@ constexpr std::size_t invite_file_limit = 8192;
 
 std::string variable_or_empty(const char* name) {
   const char* const value = std::getenv(name);
-  return value == nullptr ? "" : value;
+  return std::string(unquoted(value == nullptr ? "" : value));
 }
 
 // `place` begins the message of an error.
 Result<std::optional<Invite>> invite_in(const std::string& text, const std::string& place) {
-  auto invite = Invite::parse(CLI::detail::trim_copy(text));
+  auto invite = Invite::parse(text);
   if (!invite) return Error(invite.error().code(), place + invite.error().message());
   return std::optional(*std::move(invite));
 }
@@ -54,8 +57,10 @@ void declare_invite_file(CLI::App& command, std::string& file) {
 
 Result<std::optional<Invite>> given_invite(const std::string& argument, const std::string& file) {
   if (!argument.empty()) return invite_in(argument, "");
-  const std::string named = file.empty() ? variable_or_empty("MOSHPIT_INVITE_FILE") : file;
-  if (!named.empty()) return invite_in_file(named);
+  if (!file.empty()) return invite_in_file(file);
+  const auto named = typed_path(variable_or_empty("MOSHPIT_INVITE_FILE"));
+  if (!named) return named.error();
+  if (!named->empty()) return invite_in_file(*named);
   const std::string text = variable_or_empty("MOSHPIT_INVITE");
   if (text.empty()) return std::optional<Invite>();
   return invite_in(text, "MOSHPIT_INVITE: ");

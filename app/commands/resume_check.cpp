@@ -4,7 +4,18 @@
 #include <system_error>
 #include <vector>
 
+#include "moshpit/meeting.hpp"
+
 namespace moshpit {
+namespace {
+
+Error in_folder(const std::string& folder, const std::string& problem) {
+  return Error(ErrorCode::incompatible,
+               problem + " Use the settings that " + folder +
+                   " was written with, or pass another folder with --checkpoints.");
+}
+
+}  // namespace
 
 Result<LoadedCheckpoint> checkpoint_to_resume(const std::string& folder) {
   constexpr const char* fix = " Pass --resume the folder that --checkpoints wrote to.";
@@ -29,6 +40,36 @@ Result<RunSettings> settings_to_resume(const RunPlan& plan, const ParticipationO
   return Error(
       ErrorCode::incompatible,
       "The checkpoint's " + conflict + ". Remove your setting to resume with the checkpoint's.");
+}
+
+std::optional<Error> problem_with_resume(const std::string& resume,
+                                         const std::string& checkpoints) {
+  if (resume.empty() || checkpoints.empty() || resume == checkpoints) return std::nullopt;
+  return Error(ErrorCode::invalid_argument,
+               "With a pre-made invite, the run resumes from the folder of --checkpoints by "
+               "itself. Remove --resume.");
+}
+
+Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,
+                                         const ParticipationOptions& own) {
+  auto saved = run_settings_from(of_checkpoint.settings);
+  if (!saved) return in_folder(own.training.checkpoints, "Another program wrote the checkpoint.");
+  saved->rate = own.settings.rate;
+  std::vector<std::string> compared = settings_given(*own.command);
+  for (const RunSetting& one : run_settings()) {
+    if (one.name != adopted_setting) compared.push_back(one.name);
+  }
+  const std::string conflict = difference(*saved, own.settings, compared);
+  if (conflict.empty()) return saved;
+  return in_folder(own.training.checkpoints, "The checkpoint's " + conflict + ".");
+}
+
+Result<RunPlan> plan_to_continue(RunPlan of_checkpoint, const RunPlan& own,
+                                 const std::string& folder) {
+  of_checkpoint.settings = own.settings;
+  auto plan = plan_to_resume(of_checkpoint, own);
+  if (!plan) return in_folder(folder, plan.error().message());
+  return plan;
 }
 
 }  // namespace moshpit

@@ -1,6 +1,7 @@
-// What --resume needs of its folder and of the other options.
+// What resuming needs of its folder and of the other options, with --resume or a pre-made invite.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "app/commands/participation.hpp"
@@ -12,5 +13,18 @@ Result<LoadedCheckpoint> checkpoint_to_resume(const std::string& folder);
 
 // Those of the checkpoint's plan. An option that differs is an error, except for --lr.
 Result<RunSettings> settings_to_resume(const RunPlan& plan, const ParticipationOptions& options);
+
+// Without this option the run takes the batch size of its first peer, and machines differ in that.
+constexpr const char* adopted_setting = "rate-batch";
+
+// With a pre-made invite, only the folder of --checkpoints can be resumed.
+std::optional<Error> problem_with_resume(const std::string& resume, const std::string& checkpoints);
+
+// With a pre-made invite, every machine brings the whole plan, so the defaults must match the
+// checkpoint too. The learning rate may change. Requires: the options' settings are completed.
+Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,
+                                         const ParticipationOptions& own);
+Result<RunPlan> plan_to_continue(RunPlan of_checkpoint, const RunPlan& own,
+                                 const std::string& folder);
 
 }  // namespace moshpit

@@ -180,11 +180,7 @@ int run_with_invite(RunOptions options, Invite invite, const Output& output,
     auto own = own_checkpoint(folder, invite.run);
     return join_run(options.participation, std::move(invite), std::move(own), output, interrupt);
   }
-  if (!options.resume.empty() && options.resume != folder) {
-    return output.fail(Error(ErrorCode::invalid_argument,
-                             "With a pre-made invite, the run resumes from the folder of "
-                             "--checkpoints by itself. Remove --resume."));
-  }
+  if (auto problem = problem_with_resume(options.resume, folder)) return output.fail(*problem);
   options.resume.clear();
   complete_settings(options, output);
   return run_with_premade(std::move(options), invite, output, interrupt);
@@ -197,7 +193,7 @@ int start_run(RunOptions options) {
   // First of all, or both programs would read the invite, and wait for a run that is gone.
   if (!checks && !has_torch() && asks_for_torch(options))
     return output.fail(become_torch_program());
-  auto invite = given_invite("", options.participation.invite_file);
+  auto invite = invite_to_run_with(options);
   if (!invite) return output.fail(invite.error());
   const PeerOptions& peer = options.participation.peer;
   if (!*invite && peer.outbound_only && peer.advertise.empty()) {
@@ -222,6 +218,14 @@ int start_run(RunOptions options) {
 }
 
 }  // namespace
+
+Result<std::optional<Invite>> invite_to_run_with(const RunOptions& options) {
+  auto invite = given_invite("", options.participation.invite_file);
+  if (!invite) return invite;
+  const std::optional<Invite>& given = *invite;
+  const bool is_of_the_stopped_run = given && !is_premade(*given) && !options.resume.empty();
+  return is_of_the_stopped_run ? std::optional<Invite>() : given;
+}
 
 int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
                      const Output& output) {

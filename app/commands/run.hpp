@@ -23,6 +23,9 @@ struct RunOptions {
 
 void declare_run_options(CLI::App& command, RunOptions& options);
 
+// The given invite, if any. --resume starts a new run, so it ignores one that is not pre-made.
+Result<std::optional<Invite>> invite_to_run_with(const RunOptions& options);
+
 // On which the run begins.
 Result<Grid> first_grid(const RunOptions& options);
 

@@ -3,8 +3,8 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
+#include "app/commands/resume_check.hpp"
 #include "app/commands/run.hpp"
 #include "app/options/aliases.hpp"
 #include "app/system/folder_lock.hpp"
@@ -12,9 +12,6 @@
 
 namespace moshpit {
 namespace {
-
-// Without this option the run takes the batch size of its first peer, and machines differ in that.
-constexpr const char* rate_batch = "rate-batch";
 
 // A damaged folder does not stop the machine, because another one may have a good checkpoint.
 std::optional<Checkpoint> newest_in(const std::string& folder, const Output& output) {
@@ -28,26 +25,6 @@ std::optional<Checkpoint> newest_in(const std::string& folder, const Output& out
   }
   for (const std::string& skipped : loaded->skipped) output.warn(skipped);
   return std::move(loaded->checkpoint);
-}
-
-Error in_folder(const std::string& folder, const std::string& problem) {
-  return Error(ErrorCode::incompatible,
-               problem + " Use the settings that " + folder +
-                   " was written with, or pass another folder with --checkpoints.");
-}
-
-// As with --resume, the learning rate may change.
-Result<RunSettings> settings_to_resume(const Checkpoint& from, const ParticipationOptions& own) {
-  auto saved = run_settings_from(from.plan.settings);
-  if (!saved) return in_folder(own.training.checkpoints, "Another program wrote the checkpoint.");
-  saved->rate = own.settings.rate;
-  std::vector<std::string> compared = settings_given(*own.command);
-  for (const RunSetting& one : run_settings()) {
-    if (one.name != rate_batch) compared.push_back(one.name);
-  }
-  const std::string conflict = difference(*saved, own.settings, compared);
-  if (conflict.empty()) return saved;
-  return in_folder(own.training.checkpoints, "The checkpoint's " + conflict + ".");
 }
 
 // The plan has the names that options had in 0.1.0.
@@ -71,8 +48,8 @@ std::string how_it_began(const Peer& peer, std::uint64_t own_step, const std::st
 int meet_and_train(const ParticipationOptions& options, const Invite& invite, const RunPlan& plan,
                    Assignment assignment, const Output& output, const Interrupt& interrupt) {
   Arrival arrival{.plan = plan, .checkpoint_step = assignment.from ? assignment.from->step : 0};
-  if (options.command->count(std::string("--") + rate_batch) == 0) {
-    arrival.adopted_settings = {rate_batch};
+  if (options.command->count(std::string("--") + adopted_setting) == 0) {
+    arrival.adopted_settings = {adopted_setting};
   }
   auto peer = meet(invite, arrival, options.peer, telling_waits(output));
   if (!peer) return output.fail(with_preferred_names(peer.error()));
@@ -92,7 +69,7 @@ int run_with_premade(RunOptions options, const Invite& invite, const Output& out
   const auto lock = FolderLock::take(folder);
   if (!lock) return output.fail(lock.error());
   std::optional<Checkpoint> from = newest_in(folder, output);
-  const auto settings = from ? settings_to_resume(*from, own) : own.settings;
+  const auto settings = from ? settings_to_continue(from->plan, own) : own.settings;
   if (!settings) return output.fail(settings.error());
   own.settings = *settings;
   const auto learner =
@@ -104,9 +81,8 @@ int run_with_premade(RunOptions options, const Invite& invite, const Output& out
   RunPlan plan = training_plan(options, *grid, **learner);
   plan.members_to_begin = options.wait_for;
   if (from) {
-    from->plan.settings = plan.settings;
-    auto resumed = plan_to_resume(from->plan, plan);
-    if (!resumed) return output.fail(in_folder(folder, resumed.error().message()));
+    auto resumed = plan_to_continue(from->plan, plan, folder);
+    if (!resumed) return output.fail(resumed.error());
     plan = from->plan = *std::move(resumed);
     if (from->step >= plan.steps) {
       return end_what_is_over(*from, **learner, own.training.save, output);

@@ -10,8 +10,8 @@
 
 #include "app/options/aliases.hpp"
 #include "app/options/settings_file.hpp"
-#include "base/typed_path.hpp"
 #include "base/typed_text.hpp"
+#include "moshpit/typed_path.hpp"
 
 namespace moshpit {
 namespace {

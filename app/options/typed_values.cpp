@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/typed_number.hpp"
-#include "base/typed_path.hpp"
 #include "base/typed_text.hpp"
+#include "moshpit/typed_path.hpp"
 
 namespace moshpit {
 namespace {

@@ -71,6 +71,14 @@ void check_option(const CLI::App& command, const std::string& argument) {
                              (meant.empty() ? "" : ". Did you mean --" + meant + "?"));
 }
 
+// "moshpit", a version and a colon.
+bool looks_like_an_invite(std::string_view argument) {
+  constexpr std::string_view name = "moshpit";
+  const std::size_t end = argument.find_first_not_of("0123456789", name.size());
+  return argument.starts_with(name) && end != std::string_view::npos && end > name.size() &&
+         argument[end] == ':';
+}
+
 }  // namespace
 
 void check_words(const CLI::App& program, const std::vector<std::string>& arguments) {
@@ -78,8 +86,7 @@ void check_words(const CLI::App& program, const std::vector<std::string>& argume
   std::string before = program.get_name();
   for (const std::string& argument : arguments) {
     if (argument.empty()) throw CLI::ValidationError("Missing value after " + before);
-    if (command->get_name() == "run" &&
-        (argument.starts_with("moshpit1:") || argument.starts_with("moshpit2:"))) {
+    if (command->get_name() == "run" && looks_like_an_invite(argument)) {
       throw CLI::ValidationError(
           "That is an invite, which 'moshpit run' takes only from MOSHPIT_INVITE or --invite-file. "
           "Use one of those, or 'moshpit join INVITE'.");

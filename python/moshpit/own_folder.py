@@ -2,8 +2,6 @@
 
 import contextlib
 import fcntl
-import os
-import pathlib
 import time
 from typing import Optional
 
@@ -13,6 +11,7 @@ from moshpit._moshpit import (
     RunPlan,
     Trainer,
     _plan_to_resume,
+    _typed_path,
     load_newest_checkpoint,
     save_checkpoint,
 )
@@ -21,7 +20,7 @@ from moshpit._moshpit import (
 class OwnFolder:
     def __init__(self, folder: str) -> None:
         """Locks the folder until close(), in the same way as the program does."""
-        self.path = pathlib.Path(os.path.expanduser(folder)).absolute()
+        self.path = _typed_path(folder).absolute()
         try:
             self.path.mkdir(parents=True, exist_ok=True)
             self._lock = (self.path / "lock").open("a")

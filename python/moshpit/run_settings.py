@@ -7,11 +7,11 @@ import re
 from typing import Any, Optional, Union
 
 from moshpit import Error, log
-from moshpit._moshpit import PeerOptions, RunPlan, plan_for, steps_for
+from moshpit._moshpit import PeerOptions, RunPlan, _invite_in, _typed_path, plan_for, steps_for
 
 RunArgument = Union[str, "os.PathLike[str]", None]
 
-_INVITE = re.compile(r"moshpit\d+:")
+_INVITE = re.compile(r"moshpit\d+:", re.IGNORECASE)
 _INVITE_FILE_LIMIT = 8192  # several times the longest invite
 _ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
 
@@ -118,7 +118,7 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
         return _invite_of_environment(), None
     text = os.fspath(run)
     if _INVITE.search(text):  # also a damaged one: a password must not become a folder's name
-        return _cleaned(text), None
+        return _invite_in(os.fsencode(text)), None
     if _ADDRESS.match(text):
         raise Error("invalid_argument", f"run='{text}' is neither an invite nor a folder: pass the "
                                         "invite that the first machine printed (moshpit1:...), or "
@@ -130,20 +130,23 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
 
 
 def _invite_of_environment() -> Optional[str]:
-    file = os.environ.get("MOSHPIT_INVITE_FILE")
-    if not file:
-        return _cleaned(os.environ.get("MOSHPIT_INVITE", "")) or None
+    if file := _variable("MOSHPIT_INVITE_FILE"):
+        try:
+            with _typed_path(file).open("rb") as stream:
+                source, text = file, stream.read(_INVITE_FILE_LIMIT)
+        except OSError as error:
+            raise Error("invalid_argument", f"Cannot read the invite file {file} "
+                        f"({error.strerror}): correct MOSHPIT_INVITE_FILE.") from error
+    elif variable := _variable("MOSHPIT_INVITE"):
+        source, text = "MOSHPIT_INVITE", os.fsencode(variable)
+    else:
+        return None
     try:
-        with open(file, encoding="utf-8-sig", errors="replace") as stream:
-            text = _cleaned(stream.read(_INVITE_FILE_LIMIT))
-    except OSError as error:
-        raise Error("invalid_argument", f"Cannot read the invite file {file} ({error.strerror}): "
-                                        "correct MOSHPIT_INVITE_FILE.") from error
-    if not _INVITE.search(text):
-        raise Error("invalid_argument", f"{file} contains no invite: correct MOSHPIT_INVITE_FILE.")
-    return text
+        return _invite_in(text)
+    except Error as error:
+        raise Error(error.code, f"{source}: {error}") from None
 
 
-def _cleaned(invite: str) -> str:
-    """Pasting adds quotes and line breaks, which no invite contains."""
-    return re.sub(r"""[\s"']""", "", invite)
+def _variable(name: str) -> str:
+    """An env file leaves quotes and line ends in its values."""
+    return os.environ.get(name, "").strip(" \t\r\n\"'")

@@ -4,13 +4,12 @@ import contextlib
 import logging
 import math
 import os
-import pathlib
 import threading
 import time
 from typing import Any, Dict, NamedTuple, Optional, Set, Tuple, Union
 
 from moshpit import Error, folder_files
-from moshpit._moshpit import Checkpoint, Peer, RunPlan, Trainer
+from moshpit._moshpit import Checkpoint, Peer, RunPlan, Trainer, _typed_path
 from moshpit.folder_checkpoints import Checkpoints, name_of
 from moshpit.folder_peers import MISSED_HEARTBEATS, Heartbeat, Presence, Registry, have_all_left
 
@@ -47,7 +46,7 @@ class SharedFolder:
         """
         if not 0 < refresh < math.inf:
             raise Error("invalid_argument", "`refresh` must be a positive number of seconds.")
-        self.folder = pathlib.Path(os.path.expanduser(folder)).absolute()
+        self.folder = _typed_path(folder).absolute()
         self._refresh = refresh
         self._timeout = MISSED_HEARTBEATS * refresh
         self._registry = Registry(self.folder)

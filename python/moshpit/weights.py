@@ -9,7 +9,7 @@ from torch import Tensor
 from torch.nn import Module
 
 from moshpit import Error, RunPlan, extra_state, layout
-from moshpit._moshpit import _load_file_or_newest, _weights_of
+from moshpit._moshpit import _load_file_or_newest, _typed_path, _weights_of
 from moshpit.torch_buffers import PositionalBuffers
 from moshpit.torch_tensors import _prefix_of, dtype_named, entry_for, parameters_of
 
@@ -32,7 +32,7 @@ def load_state_dict(folder: Union[str, "os.PathLike[str]"],
     """
     if model is not None and not isinstance(model, Module):
         raise TypeError(f"`model` must be a torch.nn.Module, not {type(model).__name__}.")
-    checkpoint, has_names, skipped = _load_file_or_newest(os.path.expanduser(folder))
+    checkpoint, has_names, skipped = _load_file_or_newest(_typed_path(folder))
     for message in skipped:
         warnings.warn(message, stacklevel=2)
     by_position = [] if has_names or model is None else _positional_entries(model)

@@ -74,6 +74,22 @@ class PremadeInvite(OptimizerRuns):
                 self.wrap(small_model(), run=new_invite(), listen="", outbound_only=True)
         self.assertIn("Waiting for a meeting point", info.call_args.args[1])
 
+    def test_an_invite_file_and_folders_as_people_write_them(self):
+        home = self.folder()
+        pasted = f"export MOSHPIT_INVITE='{new_invite().strip()}'\r\n"
+        (home / "invite").write_text(pasted, encoding="utf-16")
+        with mock.patch.dict(os.environ, HOME=str(home), MOSHPIT_INVITE_FILE='"~/invite"'):
+            model = small_model()
+            optimizer = self.wrap(model, checkpoints="$HOME/own", listen="")
+            self.assertIn(optimizer.invite, pasted)
+            train(optimizer, model)
+            moshpit.save_checkpoint("~/copy", moshpit.load_newest_checkpoint("~/own"))
+            self.assertEqual(moshpit.load_state_dict("~/copy").keys(), model.state_dict().keys())
+            self.assertEqual({path.name for path in home.iterdir()}, {"invite", "own", "copy"})
+            (home / "invite").write_text(pasted[:-12])
+            with self.assertRaisesRegex(moshpit.Error, "~/invite: The invite is incomplete"):
+                self.wrap(small_model())
+
     def test_a_folder_belongs_to_one_peer_and_one_plan(self):
         folder = self.folder()
         model = small_model()

@@ -17,6 +17,7 @@ MODES = {"moshpit-sgd": {"period": 4}, "outer": {"period": 4, "codec": "fp32"},
 
 torch.set_num_threads(1)
 os.environ.pop("MOSHPIT_INVITE", None)
+os.environ.pop("MOSHPIT_INVITE_FILE", None)
 forking = multiprocessing.get_context("fork")  # saves importing PyTorch again
 
 

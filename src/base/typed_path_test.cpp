@@ -1,4 +1,4 @@
-#include "base/typed_path.hpp"
+#include "moshpit/typed_path.hpp"
 
 #include <cstdlib>
 #include <filesystem>

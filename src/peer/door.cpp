@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/spill_file.hpp"
-#include "base/typed_path.hpp"
+#include "moshpit/typed_path.hpp"
 #include "peer/option_checks.hpp"
 
 namespace moshpit {

@@ -92,6 +92,32 @@ class PremadeInvite(ProgramTest):
             machine = self.member(*command, "--invite-file", file, "--outbound-only")
             self.assertIn(address, machine.next("waiting")["message"])
 
+    def test_config_show_agrees_with_run(self):
+        invite = run("invite", "new", free_address()).stdout
+        short = ("--hidden", "4", "--steps", "16", "--data", self.folder)
+        saved = (*short, "--checkpoints", self.folder / "saved")
+        ordinary = events(run("run", *saved, "--json").stdout)[0]["invite"]
+        for words in (saved, (*short, "--outbound-only"), (*short, "--advertise", "localhost")):
+            result = run("config", "show", *words, MOSHPIT_INVITE=invite)
+            self.assertEqual(result.returncode, 0, result.stderr)
+        for words in (("--period", "3"), ("--momentum", "0.1"), ("--resume", self.folder)):
+            refusal = run("run", *saved, *words, MOSHPIT_INVITE=invite)
+            self.refused(refusal, words[0].lstrip("-"))
+            self.refused(run("config", "show", *saved, *words, MOSHPIT_INVITE=invite),
+                         refusal.stderr.strip())
+        self.refused(run("config", "show", MOSHPIT_INVITE=invite[:-9]), "MOSHPIT_INVITE: ")
+        show = ("config", "show", "--outbound-only")
+        self.assertEqual(run(*show, MOSHPIT_INVITE=ordinary).returncode, 0)
+        self.refused(run(*show, "--data", "/no/such", MOSHPIT_INVITE=ordinary), "does not exist")
+
+    def test_resume_ignores_the_invite_of_the_stopped_run(self):
+        words = ("run", "--hidden", "4", "--data", self.folder, "--json")
+        first = run(*words, "--steps", "16", "--checkpoints", self.folder / "saved")
+        resumed = run(*words, "--steps", "64", "--resume", self.folder / "saved",
+                      MOSHPIT_INVITE=events(first.stdout)[0]["invite"])
+        self.assertEqual(resumed.returncode, 0, resumed.stderr)
+        self.assertGreater(events(resumed.stdout)[0]["step"], 0)
+
     def test_a_missing_or_wrong_invite_is_named(self):
         file = self.folder / "invite"
         self.refused(run("invite", "new", "0.0.0.0:4000"), "0.0.0.0:4000")
