@@ -36,6 +36,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::reduce:
     case Protocol::census:
     case Protocol::meeting:
+    case Protocol::relay:
       break;
   }
   return Unreadable{};
@@ -65,6 +66,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::reduce:
     case Protocol::census:
     case Protocol::meeting:
+    case Protocol::relay:
       break;
   }
   return Unreadable{};
@@ -86,6 +88,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::train:
     case Protocol::dial_back:
     case Protocol::meeting:
+    case Protocol::relay:
       break;
   }
   return Unreadable{};

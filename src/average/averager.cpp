@@ -267,13 +267,18 @@ Search Averager::search_for(RoundTime time) {
 std::vector<PeerId> Averager::those_apart() {
   std::vector<PeerId> apart;
   bool others_lead = false;
+  std::vector<const Record*> present;
   for (const auto& [peer, record] : presence_->others()) {
-    const bool may_lead =
-        claim_kind(record) != ClaimKind::withdrawn && !record.publisher.addresses.empty();
-    if (!may_lead) continue;
-    if (network_.is_out_of_reach(record.publisher)) {
-      apart.push_back(peer);
-    } else {
+    if (claim_kind(record) != ClaimKind::withdrawn) present.push_back(&record);
+  }
+  for (const Record* record : present) {
+    const Contact& peer = record->publisher;
+    const bool listens = !peer.addresses.empty();
+    const bool misses_me = cannot_reach(*record, network_.id());
+    const auto misses_it = [&peer](const Record* other) { return cannot_reach(*other, peer.id); };
+    if ((listens && network_.is_out_of_reach(peer)) || misses_me) {
+      apart.push_back(peer.id);
+    } else if (listens && std::ranges::none_of(present, misses_it)) {
       others_lead = true;
     }
   }
@@ -327,7 +332,7 @@ void Averager::move_on(RoundTime time, const std::optional<Group>& group) {
 // Somebody of this group who accepts connections is there in the next round.
 std::optional<GridKey> Averager::refuge_after(const Group& group) const {
   for (std::size_t i = 0; i < group.size(); ++i) {
-    const bool accepts = !group.members[i].addresses.empty();
+    const bool accepts = group.members[i].is_host();
     if (accepts && i != group.self) return key_.advanced(group.digits[i]);
   }
   return std::nullopt;
@@ -344,7 +349,7 @@ bool Averager::guests_are_there(RoundTime time) const {
     const auto kind = claim_kind(record);
     if (kind == ClaimKind::withdrawn) continue;
     ++peers;
-    all_accept = all_accept && !record.publisher.addresses.empty();
+    all_accept = all_accept && record.publisher.is_host();
     came_from_elsewhere = came_from_elsewhere || kind == ClaimKind::newcomer;
   }
   const bool left_another_key = time.round > 0 && came_from_elsewhere;

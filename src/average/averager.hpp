@@ -179,7 +179,7 @@ class Averager {
   std::vector<PeerId> those_apart();
   std::optional<GridKey> refuge_after(const Group& group) const;
   bool guests_are_there(RoundTime time) const;
-  bool accepts() const { return !network_.self().addresses.empty(); }  // connections
+  bool accepts() const { return network_.self().is_host(); }  // connections
   void move_on(RoundTime time, const std::optional<Group>& group);
   void note_group(RoundTime time, const std::optional<Group>& group);
   ShapeBook::Known coming_shape() const { return choice_.shape_for(surveyor_.outlook(clock_ + 1)); }

@@ -27,17 +27,38 @@ constexpr std::size_t cells_a_turn = 128;
 // of a run begin at different moments.
 constexpr Duration before_hosts_come = 2s;
 
+// Enough to tell the peers of a run apart, and for all machines of an office.
+constexpr std::size_t short_id_size = 8;
+constexpr std::size_t most_unreached = 64;
+
+ByteView short_id(const PeerId& peer) { return ByteView(peer.bytes).first(short_id_size); }
+
 void note_claim(const Record& record, Claims& claims) {
-  const bool accepts = !record.publisher.addresses.empty();
+  const bool accepts = record.publisher.is_host();
   if (const auto kind = claim_kind(record)) claims[record.publisher.id] = {*kind, accepts};
 }
 
 }  // namespace
 
-Bytes claim_value(ClaimKind kind) { return {static_cast<std::byte>(kind)}; }
+Bytes claim_value(ClaimKind kind, const std::vector<Contact>& unreached) {
+  Bytes value{static_cast<std::byte>(kind)};
+  for (std::size_t i = 0; i < std::min(unreached.size(), most_unreached); ++i) {
+    append(value, short_id(unreached[i].id));
+  }
+  return value;
+}
+
+bool cannot_reach(const Record& record, const PeerId& host) {
+  const ByteView value = record.value;
+  for (std::size_t at = 1; at + short_id_size <= value.size(); at += short_id_size) {
+    if (same_bytes(value.subspan(at, short_id_size), short_id(host))) return true;
+  }
+  return false;
+}
 
 std::optional<ClaimKind> claim_kind(const Record& record) {
-  if (record.value.size() != 1 || record.value[0] > std::byte{2}) return std::nullopt;
+  if (record.value.size() % short_id_size != 1 || record.value[0] > std::byte{2})
+    return std::nullopt;
   return static_cast<ClaimKind>(record.value[0]);
 }
 
@@ -84,7 +105,8 @@ Placement ClaimBoard::begin_search(const Grid& grid) {
 
 void ClaimBoard::stand(RoundTime time, ClaimKind kind) {
   const DirectoryKey cell = key_.directory_key(run_, time);
-  presence_ = std::make_unique<Presence>(network_.loop(), directory_, cell, claim_value(kind));
+  presence_ = std::make_unique<Presence>(network_.loop(), directory_, cell,
+                                         claim_value(kind, network_.unreached()));
   if (accepts()) hosted_.set();
 }
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "average/placement.hpp"
 #include "average/presence.hpp"
@@ -21,8 +22,10 @@
 namespace moshpit {
 
 // A claim as the value of a record. Nothing if the record is no claim.
-Bytes claim_value(ClaimKind kind);
+// It also names hosts that the publisher cannot reach, which have no other way to learn of that.
+Bytes claim_value(ClaimKind kind, const std::vector<Contact>& unreached = {});
 std::optional<ClaimKind> claim_kind(const Record& record);
+bool cannot_reach(const Record& record, const PeerId& host);
 
 class ClaimBoard {
  public:
@@ -73,7 +76,7 @@ class ClaimBoard {
   void leave_cell();
   Task<> withdraw(DirectoryKey cell);
   void stand(RoundTime time, ClaimKind kind);
-  bool accepts() const { return !network_.self().addresses.empty(); }
+  bool accepts() const { return network_.self().is_host(); }
 
   Network& network_;
   Directory& directory_;

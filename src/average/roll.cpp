@@ -75,7 +75,7 @@ void Roll::lost(const PeerId& peer) {
 // Nobody can dial a peer without addresses: the others see it.
 Task<> Roll::make_sure_of(Contact member) {
   const PeerId id = member.id;
-  if (member.addresses.empty()) co_return;
+  if (!member.is_host()) co_return;
   const bool there = co_await is_reachable(network_, std::move(member));
   if (!there) lost(id);
 }
@@ -106,7 +106,7 @@ Task<std::vector<MemberNumber>> Roll::present(std::vector<Page> pages) {
   }
   auto in_doubt = doubtful(lines, before);
   // Of those who accept no connections nobody can tell.
-  std::erase_if(in_doubt, [](const Contact& writer) { return writer.addresses.empty(); });
+  std::erase_if(in_doubt, [](const Contact& writer) { return !writer.is_host(); });
   if (in_doubt.size() > dial_limit) in_doubt.resize(dial_limit);
   const auto missing = co_await missing_among(network_, std::move(in_doubt));
   lines.insert(lines.end(), before.begin(), before.end());

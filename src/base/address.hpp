@@ -27,6 +27,10 @@ struct Address {
 struct Contact {
   PeerId id;
   std::vector<Address> addresses;
+  bool relayed = false;  // it has no addresses, but helpers relay links to it (net/tunnels.hpp)
+
+  // Other peers can open a link to it, so it can lead a group.
+  bool is_host() const { return relayed || !addresses.empty(); }
 
   auto operator<=>(const Contact&) const = default;
 };

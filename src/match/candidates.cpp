@@ -12,7 +12,8 @@ constexpr std::size_t candidate_limit = 1024;
 
 bool comes_before(const Candidates::Candidate& one, const Candidates::Candidate& other) {
   const auto order = [](const Candidates::Candidate& candidate) {
-    return std::tuple(candidate.contact.addresses.empty(), candidate.rank, candidate.contact.id);
+    const Contact& contact = candidate.contact;
+    return std::tuple(contact.addresses.empty(), !contact.is_host(), candidate.rank, contact.id);
   };
   return order(one) < order(other);
 }
@@ -88,8 +89,7 @@ Candidates::Candidate* Candidates::best_to_ask() {
   Candidate* best = nullptr;
   for (auto& [id, candidate] : known_) {
     const bool may_be_asked = candidate.standing == Standing::fresh &&
-                              !candidate.contact.addresses.empty() &&
-                              comes_before(candidate, self_);
+                              candidate.contact.is_host() && comes_before(candidate, self_);
     if (may_be_asked && (!best || is_better(candidate, *best))) best = &candidate;
   }
   return best;

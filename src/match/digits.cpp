@@ -30,7 +30,7 @@ std::vector<std::uint32_t> digits_by_rule(const Search& search) {
 
 std::vector<std::uint32_t> draw_digits(const Search& search, const std::vector<Contact>& members,
                                        Random& random) {
-  const auto accepts = [](const Contact& member) { return !member.addresses.empty(); };
+  const auto accepts = [](const Contact& member) { return member.is_host(); };
   const auto ruled = std::ranges::count_if(members, accepts);
   const std::vector<std::uint32_t> by_rule = digits_by_rule(search);
   MOSHPIT_ASSERT(ruled <= std::ssize(by_rule));

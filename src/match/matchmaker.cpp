@@ -67,7 +67,7 @@ MatchAnswer Matchmaker::join(Time now, const Contact& peer, std::uint32_t number
   }
   if (follows_me) return answer_accepted(now);  // it makes sure that this peer is alive
   // The answer that it waited for came at this moment, or whoever asks can lead those who are left.
-  const bool enough = !tie_ && !peer.addresses.empty();
+  const bool enough = !tie_ && peer.is_host();
   if (full() && (enough || should_start(now))) {
     start();
     return answer_when_over();
@@ -154,7 +154,7 @@ void Matchmaker::hail_failed(const PeerId& peer) {
   if (over_ || followers_.contains(peer)) return;
   // Nobody can dial one that accepts no connections: it comes by itself, or not at all.
   Candidate* const candidate = candidates_.find(peer);
-  if (candidate && candidate->contact.addresses.empty()) {
+  if (candidate && !candidate->contact.is_host()) {
     candidate->silent = true;
   } else {
     candidates_.set_standing(peer, Standing::unreachable);
@@ -248,7 +248,7 @@ bool Matchmaker::is_crowded() const {
 // Nobody waits for more: not even for guests, who have nowhere else to go.
 bool Matchmaker::complete() const {
   const auto is_missing_guest = [this](const auto& entry) {
-    return entry.second.contact.addresses.empty() && is_missing(entry.second);
+    return !entry.second.contact.is_host() && is_missing(entry.second);
   };
   // For those who are missing then there is no room, but the other groups wait as long.
   if (is_crowded()) return grace_over_ || !search_.guests_expected;

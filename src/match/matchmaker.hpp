@@ -149,7 +149,7 @@ class Matchmaker {
 
   bool is_tied_to(const PeerId& peer, std::uint32_t number) const;
   bool follows() const { return tie_ && tie_->followed; }
-  bool can_lead() const { return !candidates_.self().addresses.empty(); }
+  bool can_lead() const { return candidates_.self().is_host(); }
 
   bool full() const;
   bool is_crowded() const;

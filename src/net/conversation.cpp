@@ -248,6 +248,7 @@ bool Conversation::take_whereabouts(ByteView payload) {
   if (!whereabouts) return false;
   theirs_->outbound_only = whereabouts->addresses.empty();
   theirs_->sender.addresses = std::move(whereabouts->addresses);
+  theirs_->sender.relayed = whereabouts->relayed;
   return true;
 }
 
@@ -290,14 +291,15 @@ Task<> Conversation::watch_backlog(std::size_t bytes, Time deadline, std::uint64
 }
 
 // Also before the greeting: the Hello has gone out, and this comes behind it, or it says so itself.
-void Conversation::tell_whereabouts(const std::vector<Address>& addresses) {
+void Conversation::tell_whereabouts(const Contact& self) {
   if (said_farewell_) return;
   if (unsaid_) {
-    unsaid_->sender.addresses = addresses;
-    unsaid_->outbound_only = addresses.empty();
+    unsaid_->sender = self;
+    unsaid_->outbound_only = self.addresses.empty();
     return;
   }
-  send({FrameKind::moved, 0, 0}, encode(Whereabouts{addresses}), Priority::control);
+  const Whereabouts whereabouts{self.addresses, self.relayed};
+  send({FrameKind::moved, 0, 0}, encode(whereabouts), Priority::control);
 }
 
 bool Conversation::busy() const {

@@ -62,6 +62,8 @@ class Conversation {
   Time since() const { return since_; }
   const PeerId& peer() const { return link_->peer(); }
   std::string remote() const { return link_->remote(); }
+  bool is_relayed() const { return link_->is_relayed(); }
+  std::size_t backlog() const { return link_->backlog(); }
   bool is_greeted() const { return theirs_.has_value(); }
   const Hello& theirs() const { return *theirs_; }  // Requires: is_greeted().
   std::uint64_t our_dial_number() const { return our_dial_number_; }
@@ -86,7 +88,7 @@ class Conversation {
   }
 
   // From now on the other side dials this peer there, or nowhere.
-  void tell_whereabouts(const std::vector<Address>& addresses);
+  void tell_whereabouts(const Contact& self);
 
   // Asks and tells nothing more, and ends when nothing is under way in either direction.
   // `leaving`: the run, and not only this link.

@@ -9,7 +9,8 @@
 namespace moshpit {
 
 bool LinkTable::better(const LinkFacts& one, const LinkFacts& other) {
-  return std::tie(one.dialler, other.dial_number) < std::tie(other.dialler, one.dial_number);
+  return std::tie(one.relayed, one.dialler, other.dial_number) <
+         std::tie(other.relayed, other.dialler, one.dial_number);
 }
 
 std::vector<LinkId> LinkTable::outlived(const PeerId& peer, std::uint64_t incarnation) const {

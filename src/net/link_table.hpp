@@ -27,6 +27,7 @@ struct LinkFacts {
   PeerId dialler;
   std::uint64_t dial_number = 0;  // counted by the dialler
   std::uint64_t incarnation = 0;  // of the peer
+  bool relayed = false;           // a direct link is better
 };
 
 // How the last link to a peer ended.

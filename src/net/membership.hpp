@@ -12,6 +12,7 @@ struct Membership {
   Bytes secret;                // proven in the handshake, never sent
   bool outbound_only = false;  // accepts no connections: others do not try to dial it
   bool observer = false;       // only watches: others do not count it
+  bool helper = false;         // an observer that relays links (forwarder.hpp)
 };
 
 }  // namespace moshpit

@@ -52,6 +52,9 @@ Task<Result<Contact>> Network::connect_to(Address address, Time deadline) {
   co_return *std::move(outcome);
 }
 
+void Network::use_detour(Detour detour) { state_->use_detour(std::move(detour)); }
+void Network::accept(std::unique_ptr<Link> link) { state_->accept(std::move(link)); }
+
 Task<bool> Network::can_dial(Contact to, Time deadline) {
   Waiting<bool> found(state_->loop, deadline);
   state_->try_addresses(to, deadline, Fulfilment(found));
@@ -76,6 +79,11 @@ Task<bool> Network::drained(PeerId to, std::size_t bytes, Time deadline) {
   state_->drain(to, bytes, deadline, Fulfilment(done));
   auto in_time = co_await done;
   co_return in_time.value_or(false);
+}
+
+std::size_t Network::backlog(const PeerId& to) const {
+  const Conversation* conversation = state_->standing(to);
+  return conversation ? conversation->backlog() : 0;
 }
 
 double Network::bulk_weight() const { return state_->bulk_weight(); }
@@ -104,6 +112,7 @@ bool Network::connected_to_anybody() const { return state_->connected_to_anybody
 std::optional<Time> Network::cut_off_since() const { return state_->cut_off_since(); }
 bool Network::seems_without_line() const { return state_->seems_without_line(); }
 bool Network::is_out_of_reach(const Contact& peer) { return state_->is_out_of_reach(peer); }
+std::vector<Contact> Network::unreached() const { return state_->unreached(); }
 bool Network::has_a_double() const { return state_->has_a_double(); }
 std::optional<Contact> Network::contact_of(const PeerId& peer) const {
   const Conversation* conversation = state_->standing(peer);
@@ -115,6 +124,11 @@ bool Network::is_observer(const PeerId& peer) const {
   if (peer == id()) return state_->is_observer();
   const Conversation* conversation = state_->standing(peer);
   return conversation && conversation->theirs().observer;
+}
+
+bool Network::is_helper(const PeerId& peer) const { return state_->is_helper(peer); }
+bool Network::is_relayed(const PeerId& peer) const {
+  return connected(peer) && !state_->is_direct(peer);
 }
 
 std::string Network::source_of(const PeerId& peer) const {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -39,6 +40,7 @@ enum class Protocol : std::uint8_t {
   dial_back = 6,
   census = 7,
   meeting = 8,
+  relay = 10,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or
@@ -100,6 +102,12 @@ class Network {
   // ErrorCode::invalid_argument if it is our own.
   Task<Result<Contact>> connect_to(Address address, Time deadline);
 
+  // While a helper is connected, a peer that cannot be dialled gets a link from `detour`. It may be
+  // empty. The other side passes its end to accept().
+  using Detour = std::function<std::unique_ptr<Link>(const PeerId&)>;
+  void use_detour(Detour detour);
+  void accept(std::unique_ptr<Link> link);
+
   // Whether this peer is found at one of the contact's addresses, on a connection of its own, which
   // ends at once. Dials all of them at the same time.
   Task<bool> can_dial(Contact to, Time deadline);
@@ -114,6 +122,9 @@ class Network {
   // Until at most `bytes` wait on the link to this peer. False if the deadline came first or there
   // is no link.
   Task<bool> drained(PeerId to, std::size_t bytes, Time deadline);
+
+  // Bytes that wait on the link to this peer; 0 without one.
+  std::size_t backlog(const PeerId& to) const;
 
   // As the transport's.
   double bulk_weight() const;
@@ -138,9 +149,12 @@ class Network {
   // The last link fell silent, and so did the machine at its other end. If that machine closed the
   // link, or acknowledged what was sent to a frozen process, this peer's own network works.
   bool seems_without_line() const;
-  // Of a peer that lives, as others have it: whether there is no way to it from here. One that was
-  // dialled in vain is dialled once more when it is asked about: it may have been dead then.
+  // Of a peer that lives, as others have it: whether there is no direct way to it from here. One
+  // that was dialled in vain is dialled once more when it is asked about: it may have been dead
+  // then.
   bool is_out_of_reach(const Contact& peer);
+  // The peers that were lately out of reach, with the addresses that failed. Some may have died.
+  std::vector<Contact> unreached() const;
   // Lately somebody did not let this peer in, because another machine takes part with its key.
   bool has_a_double() const;
   // What the peer says of itself, on the link that stands; nothing without one.
@@ -148,6 +162,9 @@ class Network {
   std::vector<Contact> connected_peers() const;
   // Whether the peer only watches the run. False for another peer without a link.
   bool is_observer(const PeerId& peer) const;
+  // Both are false without a link. A helper is also an observer.
+  bool is_helper(const PeerId& peer) const;
+  bool is_relayed(const PeerId& peer) const;  // the link goes through helpers
   // The house from which the peer's link comes (listen_address.hpp); empty without one.
   std::string source_of(const PeerId& peer) const;
 

@@ -85,13 +85,15 @@ Task<> Network::State::dial(Contact to) {
     auto reached = co_await reach(to);
     outcome = std::move(reached);
   }
+  const bool is_unreachable = !outcome && outcome.error().code() == ErrorCode::unreachable;
+  if (is_unreachable) co_await take_detour(to.id);
   Dial& known = dials_under_way_.at(to.id);
   const auto was_tried = [&to](const Address& one) {
     return std::ranges::count(to.addresses, one);
   };
   std::erase_if(known.addresses, was_tried);
   if (--known.attempts > 0) co_return;  // another one may succeed
-  if (!to.addresses.empty() && !standing(to.id)) note_dialled_in_vain(to.id);
+  if (!to.addresses.empty() && !is_direct(to.id)) note_dialled_in_vain(to);
   settle(to.id, outcome);
   dials_under_way_.erase(to.id);
 }
@@ -106,18 +108,41 @@ Task<Result<void>> Network::State::reach(Contact to) {
   co_return Result<void>();
 }
 
-void Network::State::note_dialled_in_vain(const PeerId& peer) {
+// If this fails too, the failure of the direct dial says more.
+Task<> Network::State::take_detour(PeerId to) {
+  if (leaving_ || !has_detour() || standing(to)) co_return;
+  std::unique_ptr<Link> link = detour_(to);
+  [[maybe_unused]] const auto contact = co_await greet(std::move(link));
+}
+
+bool Network::State::is_direct(const PeerId& peer) const {
+  const Conversation* conversation = standing(peer);
+  return conversation && !conversation->is_relayed();
+}
+
+void Network::State::note_dialled_in_vain(const Contact& peer) {
   const Time now = loop.now();
   std::erase_if(dialled_in_vain_,
                 [now](const auto& one) { return now - one.second.last > forgotten_after; });
-  Failure& failure = dialled_in_vain_[peer];
+  Failure& failure = dialled_in_vain_[peer.id];
   failure.last = now;
-  failure.certain = failure.tried_again;
+  failure.certain = failure.tried_again || standing(peer.id);
+  failure.addresses = peer.addresses;
+}
+
+// A failure that still matters is repeated every minute.
+std::vector<Contact> Network::State::unreached() const {
+  std::vector<Contact> peers;
+  for (const auto& [peer, failure] : dialled_in_vain_) {
+    const bool is_recent = loop.now() - failure.last < 2 * dialled_anew_after;
+    if (failure.certain && is_recent) peers.push_back({peer, failure.addresses});
+  }
+  return peers;
 }
 
 bool Network::State::is_out_of_reach(const Contact& peer) {
   const auto found = dialled_in_vain_.find(peer.id);
-  if (found == dialled_in_vain_.end() || standing(peer.id)) return false;
+  if (found == dialled_in_vain_.end() || is_direct(peer.id)) return false;
   Failure& failure = found->second;
   if (!failure.tried_again || loop.now() - failure.last > dialled_anew_after) {
     failure.tried_again = true;

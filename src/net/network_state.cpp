@@ -51,6 +51,7 @@ Network::State::~State() {
 Contact Network::State::self() const {
   Contact contact{credentials.id(), {}};
   if (advertised_) contact.addresses = listening();
+  contact.relayed = contact.addresses.empty() && has_detour();
   return contact;
 }
 
@@ -66,7 +67,14 @@ void Network::State::advertise(bool advertised) {
 
 void Network::State::tell_whereabouts() {
   const Contact now = self();
-  for (auto& [link, conversation] : conversations_) conversation->tell_whereabouts(now.addresses);
+  for (auto& [link, conversation] : conversations_) conversation->tell_whereabouts(now);
+}
+
+void Network::State::note_helper(const PeerId& peer, bool is_linked) {
+  const bool was_relayed = self().relayed;
+  if (is_linked) helpers_.insert(peer);
+  if (!is_linked) helpers_.erase(peer);
+  if (self().relayed != was_relayed) tell_whereabouts();
 }
 
 void Network::State::serve(Protocol protocol, Service& service) {
@@ -86,9 +94,13 @@ Task<> Network::State::accept_links() {
   while (open) {
     auto link = co_await transport_.accept();  // no deadline: somebody dials us or nobody does
     open = link != nullptr;
-    if (open && strangers() >= stranger_limit) turn_a_stranger_out();
-    if (open) begin(std::move(link), Role::acceptor, {});
+    if (open) accept(std::move(link));
   }
+}
+
+void Network::State::accept(std::unique_ptr<Link> link) {
+  if (strangers() >= stranger_limit) turn_a_stranger_out();
+  begin(std::move(link), Role::acceptor, {});
 }
 
 // The one that came first: a member says who it is at once, and whoever connects only to keep
@@ -112,6 +124,7 @@ void Network::State::begin(std::unique_ptr<Link> link, Role role,
   hello.outbound_only = !advertised_;
   hello.incarnation = incarnation_;
   hello.observer = membership_.observer;
+  hello.helper = membership_.helper;
   if (role == Role::dialler) hello.dial_number = ++dials_;
   const LinkId id = next_link_++;
   auto conversation =
@@ -144,7 +157,7 @@ void Network::State::greeted(Conversation& with) {
   const bool dialled = with.role() == Role::dialler;
   const LinkFacts facts{peer, dialled ? credentials.id() : peer,
                         dialled ? with.our_dial_number() : with.theirs().dial_number,
-                        with.theirs().incarnation};
+                        with.theirs().incarnation, with.is_relayed()};
   for (LinkId link : table_.outlived(peer, facts.incarnation)) close(link);
   if (Conversation* before = standing(peer); before && is_left_behind(*before, with)) {
     retire(before->id());
@@ -152,7 +165,8 @@ void Network::State::greeted(Conversation& with) {
   ++counters_.links_opened;
   const auto superfluous = table_.open(with.id(), facts);
   cut_off_since_.reset();
-  dialled_in_vain_.erase(peer);
+  if (!with.is_relayed()) dialled_in_vain_.erase(peer);
+  if (with.theirs().helper && !with.is_relayed()) note_helper(peer, true);
   if (superfluous) conversations_.at(*superfluous)->say_farewell(leaving_);
   if (leaving_) retire(with.id());
   for (auto& [protocol, served] : services_) served.service.connected(peer);
@@ -164,7 +178,8 @@ void Network::State::greeted(Conversation& with) {
 bool Network::State::is_left_behind(const Conversation& before, const Conversation& by) const {
   const bool was_dialled = by.role() == Role::acceptor;
   const bool has_stood = loop.now() - before.since() > long_standing;
-  return before.is_bidden_farewell() || (was_dialled && has_stood);
+  const bool is_no_worse = before.is_relayed() || !by.is_relayed();
+  return before.is_bidden_farewell() || (was_dialled && has_stood && is_no_worse);
 }
 
 void Network::State::retire(LinkId link) {
@@ -227,6 +242,7 @@ void Network::State::close(LinkId link) {
   if (!last_end) return;
   const PeerId peer = conversation.peer();
   round_trips_.take(peer);
+  if (helpers_.contains(peer)) note_helper(peer, false);
   if (last_end == LinkEnd::lost && !connected_to_anybody()) {
     cut_off_since_ = loop.now();
     cut_off_by_silence_ = is_machine_silent;
@@ -261,9 +277,13 @@ void Network::State::tick(bool paused) {
     if (!conversation->tick()) over.push_back(link);
   }
   for (LinkId link : over) close(link);
-  const auto idle_since = [this](LinkId link) { return conversations_.at(link)->idle_since(); };
+  // A link to a helper carries other links, and would be dialled again at once.
+  const auto idle_since = [this](LinkId link) {
+    const Conversation& conversation = *conversations_.at(link);
+    return conversation.theirs().helper ? std::nullopt : conversation.idle_since();
+  };
   const auto is_guest = [this](LinkId link) {
-    return conversations_.at(link)->theirs().outbound_only;
+    return membership_.helper || conversations_.at(link)->theirs().outbound_only;
   };
   for (LinkId link : table_.surplus(loop.now(), idle_since, is_guest)) retire(link);
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,9 @@ class Network::State final : public Conversation::Owner {
     const auto service = services_.extract(static_cast<std::uint8_t>(protocol));
   }
 
+  void use_detour(Detour detour) { detour_ = std::move(detour); }
+  void accept(std::unique_ptr<Link> link);
+
   void connect(const Contact& to, Fulfilment<Result<void>> done);
   void connect_to(const Address& address, Fulfilment<Result<Contact>> done);
   void try_addresses(const Contact& to, Time deadline, Fulfilment<bool> found);
@@ -47,6 +51,9 @@ class Network::State final : public Conversation::Owner {
   std::optional<Time> cut_off_since() const { return cut_off_since_; }
   bool seems_without_line() const { return cut_off_since_ && cut_off_by_silence_; }
   bool is_out_of_reach(const Contact& peer);
+  std::vector<Contact> unreached() const;
+  bool is_direct(const PeerId& peer) const;
+  bool is_helper(const PeerId& peer) const { return helpers_.contains(peer) && is_direct(peer); }
   bool has_a_double() const;
   std::vector<Contact> connected_peers() const;
   std::optional<Duration> round_trip(const PeerId& peer) const override;
@@ -91,6 +98,7 @@ class Network::State final : public Conversation::Owner {
   Task<> bury();
   Task<> dial(Contact to);
   Task<Result<void>> reach(Contact to);
+  Task<> take_detour(PeerId to);
   Task<Result<Contact>> greet(std::unique_ptr<Link> link);
   Task<> dial_for(Address address, Fulfilment<Result<Contact>> done);
   Task<> try_all(Contact to, Time deadline, Fulfilment<bool> found);
@@ -98,10 +106,12 @@ class Network::State final : public Conversation::Owner {
   Task<> answer_self(Service& service, Bytes question, Fulfilment<Result<Bytes>> answer);
 
   Dial& dial_to(const Contact& to);
-  void note_dialled_in_vain(const PeerId& peer);
+  void note_dialled_in_vain(const Contact& peer);
   void settle(const PeerId& peer, Result<void> outcome);
   void begin(std::unique_ptr<Link> link, Role role, Fulfilment<Result<Contact>> greeting);
   void tell_whereabouts();
+  void note_helper(const PeerId& peer, bool is_linked);
+  bool has_detour() const { return detour_ && !helpers_.empty(); }
   void tick(bool paused);
   bool is_being_replaced(const Conversation& conversation) const;
   bool is_left_behind(const Conversation& before, const Conversation& by) const;
@@ -118,6 +128,9 @@ class Network::State final : public Conversation::Owner {
   std::uint64_t dials_ = 0;
   LinkId next_link_ = 0;
 
+  Detour detour_;
+  std::set<PeerId> helpers_;  // with a link
+
   LinkTable table_;
   FlatMap<PeerId, RoundTrip> round_trips_;
   FlatMap<LinkId, std::unique_ptr<Conversation>> conversations_;
@@ -131,6 +144,7 @@ class Network::State final : public Conversation::Owner {
     Time last{};
     bool tried_again = false;  // when it was known to live
     bool certain = false;      // and that failed, too
+    std::vector<Address> addresses{};
   };
   std::map<PeerId, Failure> dialled_in_vain_;
   std::optional<Time> refused_for_its_key_;  // when this peer was, last

@@ -34,6 +34,9 @@ class Link {
   // Where the other side was reached or came from, for a person to read.
   virtual std::string remote() const = 0;
 
+  // Whether it goes through helpers (tunnels.hpp).
+  virtual bool is_relayed() const { return false; }
+
   // Larger frames from the other side close the link. 64 KiB until the frame limit is raised.
   virtual void set_frame_limit(std::size_t bytes) = 0;
 

@@ -223,7 +223,7 @@ bool MemberProgress::is_read_in_vain(const std::vector<Standing>& standings) con
 // stands, unless the others have no link to it either.
 bool MemberProgress::is_awaited(const Standing& standing, std::uint64_t step) const {
   const Contact& member = standing.member;
-  const bool may_be_elsewhere = member.addresses.empty() && !averager_.is_gone(member.id);
+  const bool may_be_elsewhere = !member.is_host() && !averager_.is_gone(member.id);
   const bool seems_there = network_.connected(member.id) || may_be_elsewhere;
   return is_behind(standing, step) && seems_there;
 }

@@ -39,6 +39,7 @@ Participant::Participant(Loop& loop, Transport& transport, const Credentials& cr
                          Membership membership)
     : run_(membership.run),
       network_(loop, transport, credentials, std::move(membership)),
+      tunnels_(network_),
       dial_back_(network_),
       directory_(network_),
       donor_(network_, directory_, donors_key()),
@@ -61,6 +62,7 @@ void Participant::become_member(RunPlan plan) {
   averager_.emplace(network_, directory_, std::move(options));
   plan_ = std::move(plan);
   progress_.emplace(network_, directory_, run_, *plan_, *averager_);
+  helper_contacts_.emplace(network_, tunnels_, directory_);
   donor_.offer_plan([this] {
     return PlanAnswer{*plan_, averager_->steps_over(), averager_->shapes()};
   });

@@ -16,7 +16,9 @@
 #include "moshpit/peer.hpp"
 #include "net/dial_back.hpp"
 #include "net/network.hpp"
+#include "net/tunnels.hpp"
 #include "peer/entrance.hpp"
+#include "peer/helper_contacts.hpp"
 #include "peer/member_progress.hpp"
 #include "transfer/catch_up.hpp"
 #include "transfer/donor.hpp"
@@ -97,6 +99,7 @@ class Participant {
 
   RunId run_;
   Network network_;
+  Tunnels tunnels_;
   DialBack dial_back_;
   KademliaDirectory directory_;
   Donor donor_;
@@ -104,6 +107,7 @@ class Participant {
   std::optional<RunPlan> plan_;
   std::optional<Averager> averager_;
   std::optional<MemberProgress> progress_;
+  std::optional<HelperContacts> helper_contacts_;
   std::optional<std::uint64_t> place_;  // that it was told to take
   // Who leaves out so many steps in a row has stopped, and the others wait for it at each of them.
   int most_left_out_ = 2;

@@ -97,7 +97,7 @@ RoundPlan AllReduce::plan(const Group& group, std::size_t elements, RoundLimits 
   plan.limits = limits;
   plan.weight_limit = weight_limit_;
   plan.codec = codec_;
-  for (const Contact& member : group.members) plan.owners.push_back(!member.addresses.empty());
+  for (const Contact& member : group.members) plan.owners.push_back(member.is_host());
   plan.shares = shares_of(group);
   const auto chunk_bytes =
       static_cast<double>(encoded_size(codec_, ChunkLayout(elements).chunk_elements()));

@@ -136,7 +136,7 @@ Duration Round::pause_before_next(std::size_t to) const {
 // not know of this round yet.
 Task<> Round::connect(std::size_t to) {
   const Contact contact = group_.members[to];
-  if (contact.addresses.empty() || network_.connected(contact.id)) co_return;
+  if (!contact.is_host() || network_.connected(contact.id)) co_return;
   if (!reducer_.wants_link_to(to)) co_return;
   const Time end = std::min(answers_until(), network_.loop().now() + limits_.silence);
   auto linked = co_await network_.connect(contact, end);

@@ -43,14 +43,19 @@ double median_of(std::vector<double> lines) {
   return *middle;
 }
 
-bool accepts_connections(const Contact& member) { return !member.addresses.empty(); }
+// A slice of a relayed member would load the helpers, so it owns one only if nobody else can.
+bool may_own(const Group& group, std::size_t member) {
+  const auto is_direct = [](const Contact& one) { return !one.addresses.empty(); };
+  const Contact& contact = group.members[member];
+  return is_direct(contact) || (contact.relayed && std::ranges::none_of(group.members, is_direct));
+}
 
 // Of those that may own something. Whose line is not known yet may have one that holds everybody
 // up.
 bool most_are_known(const Group& group, const std::vector<double>& lines) {
   std::ptrdiff_t more_known = 0;
   for (std::size_t member = 0; member < group.size(); ++member) {
-    if (accepts_connections(group.members[member])) more_known += lines[member] > 0 ? 1 : -1;
+    if (may_own(group, member)) more_known += lines[member] > 0 ? 1 : -1;
   }
   return more_known > 0;
 }
@@ -104,7 +109,7 @@ std::vector<double> shares_of(const Group& group) {
   for (std::size_t member = 0; member < group.size(); ++member) {
     double& line = lines[member];
     if (line >= as_good * best) line = best;
-    if (!accepts_connections(group.members[member])) line = 0;
+    if (!may_own(group, member)) line = 0;
     somebody_owns = somebody_owns || line > 0;
   }
   if (!somebody_owns) lines.front() = best;

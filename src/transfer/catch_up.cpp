@@ -123,7 +123,7 @@ std::vector<Contact> CatchUp::donors_in(std::vector<Record> records) const {
                         [&](const Contact& one) { return best.contains(one.id); });
   std::set<PeerId> seen{network_.id()};
   std::erase_if(donors, [&](const Contact& one) {
-    const bool within_reach = !one.addresses.empty() || network_.connected(one.id);
+    const bool within_reach = one.is_host() || network_.connected(one.id);
     return !within_reach || download_.was_dropped(one.id) || !seen.insert(one.id).second;
   });
   if (donors.size() > most_donors) donors.resize(most_donors);

@@ -14,6 +14,7 @@ std::optional<Digest> digest_from_wire(std::string_view field) {
 void to_wire(const Contact& contact, wire::Contact& out) {
   out.set_id(to_wire(contact.id));
   to_wire(contact.addresses, *out.mutable_addresses());
+  out.set_relayed(contact.relayed);
 }
 
 void to_wire(const std::vector<Address>& addresses,
@@ -39,7 +40,8 @@ std::optional<Contact> contact_from_wire(const wire::Contact& message) {
   const auto id = id_from_wire<PeerId>(message.id());
   auto addresses = addresses_from_wire(message.addresses());
   if (!id || !addresses) return std::nullopt;
-  return Contact{*id, *std::move(addresses)};
+  const bool relayed = message.relayed() && addresses->empty();
+  return Contact{*id, *std::move(addresses), relayed};
 }
 
 }  // namespace moshpit

@@ -181,6 +181,7 @@ RoundId round_id(const RunId& run, const DirectoryKey& key, const PeerId& leader
   hasher.add(group.time.step).add(std::uint64_t{group.time.round}).add(leader.bytes).add(nonce);
   for (const Contact& member : group.members) {
     hasher.add(member.id.bytes).add(std::uint64_t{member.addresses.empty()});
+    if (member.relayed) hasher.add(as_bytes("relayed"));
   }
   for (const std::uint64_t bandwidth : group.bandwidths) hasher.add(bandwidth);
   hasher.add(group.content);

@@ -29,6 +29,7 @@ std::optional<Opening> read(const wire::Hello& message) {
   hello.incarnation = message.incarnation();
   hello.dial_number = message.dial_number();
   hello.observer = message.observer();
+  hello.helper = message.helper();
   return hello;
 }
 
@@ -52,6 +53,7 @@ Bytes encode(const Hello& hello) {
   message.set_incarnation(hello.incarnation);
   message.set_dial_number(hello.dial_number);
   message.set_observer(hello.observer);
+  message.set_helper(hello.helper);
   return ended(serialise(opening));
 }
 
@@ -66,6 +68,7 @@ Bytes encode(const Refusal& refusal) {
 Bytes encode(const Whereabouts& whereabouts) {
   wire::Whereabouts message;
   to_wire(whereabouts.addresses, *message.mutable_addresses());
+  message.set_relayed(whereabouts.relayed);
   return serialise(message);
 }
 
@@ -90,7 +93,8 @@ std::optional<Whereabouts> decode_whereabouts(ByteView bytes) {
   if (!parse(message, bytes)) return std::nullopt;
   auto addresses = addresses_from_wire(message.addresses());
   if (!addresses) return std::nullopt;
-  return Whereabouts{*std::move(addresses)};
+  const bool relayed = message.relayed() && addresses->empty();
+  return Whereabouts{*std::move(addresses), relayed};
 }
 
 std::optional<DialBackQuestion> decode_dial_back_question(ByteView bytes) {

@@ -29,6 +29,7 @@ struct Hello {
   std::uint64_t incarnation = 0;
   std::uint64_t dial_number = 0;
   bool observer = false;
+  bool helper = false;
 };
 
 // Numbers are part of the wire format.
@@ -47,6 +48,7 @@ struct Refusal {
 // Where the sender is to be dialled from now on; no addresses: nowhere.
 struct Whereabouts {
   std::vector<Address> addresses;
+  bool relayed = false;  // as in a Contact
 };
 
 struct DialBackQuestion {

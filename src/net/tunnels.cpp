@@ -1,0 +1,222 @@
+#include "net/tunnels.hpp"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "net/tunnel.hpp"
+
+namespace moshpit {
+namespace {
+
+// Bulk bytes of one peer in flight through one helper, which may have to hold them all. That is
+// 330 Mbit/s at a round trip of 100 ms.
+constexpr std::size_t relay_budget = std::size_t{4} << 20;
+// A round uses at most 15 tunnels by default, however many there are.
+constexpr std::size_t most_budget_shares = 16;
+
+// More than a peer has links.
+constexpr std::size_t closed_tunnels_kept = 1024;
+
+}  // namespace
+
+// One end of a tunnel, as a Link. It hands out no frame before the other end has proved its key.
+class Tunnels::End final : public Link {
+ public:
+  End(Tunnels& owner, Key key, Role role)
+      : owner_(&owner),
+        loop_(owner.network_.loop()),
+        key_(std::move(key)),
+        role_(role),
+        arrived_(loop_),
+        moved_(loop_) {
+    const Credentials& credentials = owner.network_.credentials();
+    const bool dials = role == Role::dialler;
+    binding_ = to_bytes("moshpit tunnel, version 1:");
+    append_little_endian(binding_, key_.second);
+    append(binding_, (dials ? credentials.id() : peer()).bytes);
+    append(binding_, (dials ? peer() : credentials.id()).bytes);
+    for (const PeerId& helper : owner.helpers_) tunnel_.route_up(helper);
+    const TunnelProof proof{credentials.public_key(), credentials.sign(statement_of(role))};
+    tunnel_.send(encode(proof), false);
+  }
+  End(const End&) = delete;
+  End& operator=(const End&) = delete;
+
+  ~End() override {
+    if (owner_ == nullptr) return;
+    tunnel_.close();
+    flush();
+    owner_->forget(key_);
+  }
+
+  void detach() {
+    owner_ = nullptr;
+    flush();
+  }
+
+  void route(const PeerId& helper, bool is_up) {
+    if (has_ended_) return;
+    is_up ? tunnel_.route_up(helper) : tunnel_.route_down(helper);
+    flush();
+  }
+
+  void hear(const PeerId& helper, const RelayHeader& header, Bytes payload) {
+    if (has_ended_) return;
+    last_moved_ = loop_.now();
+    tunnel_.receive(helper, header, std::move(payload));
+    flush();
+    arrived_.set();
+  }
+
+  const PeerId& peer() const override { return key_.first; }
+  const Bytes& binding() const override { return binding_; }
+  std::string remote() const override { return "a helper"; }
+  bool is_relayed() const override { return true; }
+  void set_frame_limit(std::size_t bytes) override { frame_limit_ = bytes; }
+  std::size_t backlog() const override { return tunnel_.unsent(); }
+  std::optional<std::size_t> on_its_way() override { return tunnel_.unacknowledged(); }
+  Time last_moved() const override { return last_moved_; }
+  bool reads_slowly() const override { return tunnel_.is_inside_a_frame(); }
+
+  void send(Frame frame, Priority priority) override {
+    if (has_ended_) return;
+    tunnel_.send(std::move(frame).joined(), priority == Priority::bulk);
+    flush();
+  }
+
+  Task<std::optional<Bytes>> receive() override {
+    while (owner_ != nullptr) {
+      auto frame = tunnel_.next_frame();
+      if (frame && frame->size() > frame_limit_) break;
+      if (frame && is_proven_) co_return frame;
+      if (frame) is_proven_ = proves_their_key(*frame);
+      if (frame ? !is_proven_ : has_ended_) break;
+      if (frame) continue;
+      arrived_.reset();
+      co_await arrived_.wait();  // no deadline: the conversation ends a silent link
+    }
+    co_return std::nullopt;
+  }
+
+  Task<bool> drained(std::size_t bytes, Time deadline) override {
+    while (!has_ended_ && backlog() > bytes && loop_.now() < deadline) {
+      moved_.reset();
+      co_await moved_.wait_until(deadline);
+    }
+    co_return !has_ended_ && backlog() <= bytes;
+  }
+
+ private:
+  Bytes statement_of(Role signer) const {
+    Bytes statement = binding_;
+    append_little_endian(statement, static_cast<std::uint8_t>(signer));
+    return statement;
+  }
+
+  bool proves_their_key(ByteView frame) const {
+    const auto proof = decode_tunnel_proof(frame);
+    return proof && peer_id_of(proof->public_key) == peer() &&
+           owner_->network_.credentials().verify(proof->public_key, statement_of(opposite(role_)),
+                                                 proof->signature);
+  }
+
+  // A packet for a helper whose link is closing is lost, and is sent again when that has closed.
+  void flush() {
+    if (owner_ != nullptr) {
+      for (Tunnel::Packet& packet : tunnel_.take_packets(owner_->window())) {
+        packet.header.peer = peer();
+        packet.header.tunnel = key_.second;
+        Frame frame({}, std::move(packet.payload));
+        append_relay_header(frame.end(), packet.header);
+        const bool is_bulk = packet.header.kind == RelayKind::bulk;
+        owner_->network_.tell(packet.helper, Protocol::relay, std::move(frame),
+                              is_bulk ? Priority::bulk : Priority::control);
+      }
+    }
+    has_ended_ = has_ended_ || owner_ == nullptr || tunnel_.has_ended();
+    if (has_ended_) arrived_.set();
+    moved_.set();
+  }
+
+  Tunnels* owner_;
+  Loop& loop_;
+  Key key_;
+  Role role_;
+  Bytes binding_;
+  Tunnel tunnel_;
+  std::size_t frame_limit_ = std::size_t{64} << 10;
+  bool is_proven_ = false;
+  bool has_ended_ = false;
+  Time last_moved_{};
+  Event arrived_;
+  Event moved_;
+};
+
+Tunnels::Tunnels(Network& network) : network_(network), new_helper_(network.loop()) {
+  network_.serve(Protocol::relay, *this);
+  network_.use_detour([this](const PeerId& peer) {
+    return open({peer, network_.loop().random().next()}, Role::dialler);
+  });
+}
+
+Tunnels::~Tunnels() {
+  network_.use_detour({});
+  network_.stop_serving(Protocol::relay);
+  for (const auto& [key, end] : ends_) end->detach();
+}
+
+std::unique_ptr<Link> Tunnels::open(const Key& key, Role role) {
+  auto end = std::make_unique<End>(*this, key, role);
+  ends_[key] = end.get();
+  return end;
+}
+
+void Tunnels::forget(const Key& key) {
+  ends_.erase(key);
+  closed_.push_back(key);
+  if (closed_.size() > closed_tunnels_kept) closed_.pop_front();
+}
+
+std::size_t Tunnels::window() const {
+  const std::size_t share =
+      relay_budget / std::clamp<std::size_t>(ends_.size(), 1, most_budget_shares);
+  return 1 + static_cast<std::size_t>(static_cast<double>(share) / network_.bulk_weight());
+}
+
+Task<Bytes> Tunnels::answer(Contact /*from*/, Bytes /*question*/) { co_return Bytes(); }
+
+void Tunnels::hear(const PeerId& from, Bytes message) {
+  const auto header = decode_relay_header(message);
+  if (!header || !helpers_.contains(from)) return;
+  if (header->kind == RelayKind::route_up || header->kind == RelayKind::route_down) {
+    for (auto entry = ends_.lower_bound({header->peer, 0});
+         entry != ends_.end() && entry->first.first == header->peer; ++entry) {
+      entry->second->route(from, header->kind == RelayKind::route_up);
+    }
+    return;
+  }
+  const Key key{header->peer, header->tunnel};
+  const bool opens = header->kind == RelayKind::control && header->control == 0;
+  if (opens && !ends_.contains(key) && std::ranges::find(closed_, key) == closed_.end()) {
+    network_.accept(open(key, Role::acceptor));
+  }
+  const auto entry = ends_.find(key);
+  if (entry == ends_.end()) return;
+  message.resize(message.size() - relay_header_size);
+  entry->second->hear(from, *header, std::move(message));
+}
+
+void Tunnels::connected(const PeerId& peer) {
+  if (!network_.is_helper(peer)) return;
+  helpers_.insert(peer);
+  new_helper_.set();
+  for (const auto& [key, end] : ends_) end->route(peer, true);
+}
+
+void Tunnels::disconnected(const PeerId& peer, LinkEnd /*end*/) {
+  if (helpers_.erase(peer) == 0) return;
+  for (const auto& [key, end] : ends_) end->route(peer, false);
+}
+
+}  // namespace moshpit
