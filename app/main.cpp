@@ -30,6 +30,7 @@ int main(int argc, char** argv) {
   moshpit::declare_run(program, exit_code);
   moshpit::declare_join(program, exit_code);
   moshpit::declare_invite(program, exit_code);
+  moshpit::declare_helper(program, exit_code);
   moshpit::declare_status(program, exit_code);
   moshpit::declare_watch(program, exit_code);
   moshpit::declare_export(program, exit_code);

@@ -1,0 +1,104 @@
+#include "peer/helper.hpp"
+
+#include <algorithm>
+#include <future>
+#include <optional>
+#include <system_error>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "loop/real_loop.hpp"
+#include "moshpit/meeting.hpp"
+#include "net/identity.hpp"
+#include "net/tcp_transport.hpp"
+#include "peer/listening.hpp"
+#include "peer/option_checks.hpp"
+
+namespace moshpit {
+
+struct Helper::Parts {
+  explicit Parts(BandwidthLimit limit) : bandwidth(limit) {}
+
+  Result<void> listen(const PeerOptions& options) {
+    const auto address = listening_address(options);
+    if (!address) return address.error();
+    const auto advertised = advertised_address(options, *address);
+    if (!advertised) return advertised.error();
+    auto opened = TcpTransport::listen(loop, identity, *address, Cover::encrypted, bandwidth);
+    if (!opened) return opened.error();
+    transport = *std::move(opened);
+    if (*advertised) transport->advertise(**advertised);
+    return {};
+  }
+
+  // Nobody could find a helper on any other port than a meeting point's, if it is one.
+  Result<void> listen_for(const Invite& invite, PeerOptions options) {
+    const std::string fallback = where_to_listen(options, &invite);
+    const auto ports = is_premade(invite) ? meeting_ports(options, invite) : MeetingPorts();
+    for (const MeetingPort& port : ports) {
+      options.listen = port.listen;
+      if (listen(options)) return {};
+    }
+    options.listen = ports.empty() ? fallback : ports.front().listen;
+    return listen(options);
+  }
+
+  void advertise(const Address& address) const {
+    const bool is_known = std::ranges::count(transport->addresses(), address) > 0;
+    if (!is_known && reach_of(address.host) != Reach::machine) transport->advertise(address);
+  }
+
+  using MeetingPorts = std::vector<MeetingPort>;
+
+  RealLoop loop;
+  Identity identity = Identity::ephemeral();
+  Bandwidth bandwidth;
+  // These two live on the loop's thread.
+  std::unique_ptr<TcpTransport> transport;
+  std::optional<HelperPeer> peer;
+  std::thread thread;
+};
+
+Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite,
+                                              const PeerOptions& options) try {
+  if (const auto usable = Identity::check_system(); !usable) return usable.error();
+  auto parts = std::make_unique<Parts>(options.bandwidth);
+  if (const auto listens = parts->listen_for(invite, options); !listens) return listens.error();
+  HelperPeer::Options chosen{invite.run, invite.secret, {}};
+  for (const std::string& text : invite.addresses) {
+    const auto address = Address::parse(text);
+    if (!address) return address.error();
+    chosen.entrances.push_back(*address);
+  }
+  if (options.advertise.empty()) chosen.is_reached_at = std::bind_front(&Parts::advertise, &*parts);
+  parts->peer.emplace(parts->loop.loop(), *parts->transport, parts->identity, std::move(chosen));
+  parts->thread = std::thread([&loop = parts->loop] { loop.run(); });
+  return std::unique_ptr<Helper>(new Helper(std::move(parts)));
+} catch (const std::system_error& refusal) {
+  return Error(ErrorCode::io, "Not enough system resources to start a helper: " +
+                                  refusal.code().message() + ". Raise 'ulimit -n' or 'ulimit -u'.");
+}
+
+Helper::Helper(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
+
+// It hangs up without a farewell: its peers then turn to other helpers at once.
+Helper::~Helper() {
+  parts_->loop.post([&parts = *parts_] {
+    parts.peer.reset();
+    parts.transport.reset();
+  });
+  parts_->loop.stop();
+  parts_->thread.join();
+}
+
+const PeerId& Helper::id() const { return parts_->identity.id(); }
+
+HelperStatus Helper::status() {
+  std::packaged_task<HelperStatus()> task([this] { return parts_->peer->status(); });
+  auto status = task.get_future();
+  parts_->loop.post([&task] { task(); });
+  return status.get();
+}
+
+}  // namespace moshpit
