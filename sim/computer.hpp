@@ -43,7 +43,8 @@ class Computer {
   Duration work_time(Duration usual) const;
   const Address& address() const { return address_; }
   bool is_shut_to(const Computer& other) const {
-    return options_.house != 0 && options_.house != other.options_.house;
+    return options_.house != 0 && options_.house != other.options_.house &&
+           !options_.has_forwarded_port;
   }
   // From where its connections come, as the other sees it.
   Address address_for(const Computer& other) const;

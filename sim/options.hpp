@@ -47,6 +47,7 @@ struct HostOptions {
   ComputeCosts costs = {};
   // Ed25519 (net/identity.hpp) instead of the hash of sim/credentials.hpp.
   bool real_signatures = false;
+  bool has_forwarded_port = false;  // of its house's router, so anybody can dial it
 };
 
 }  // namespace moshpit::sim

@@ -55,6 +55,10 @@ void Misfortunes::begin() {
   add_all(Kind::skew, faults.skew);
   add_all(Kind::restart, faults.restart);
   add_all(Kind::restart_anew, faults.restart_anew);
+  for (std::size_t helper = 0; helper < faults.crash_helper; ++helper) {
+    add(Kind::crash_helper, world_.random().below(scenario_.peers));
+    all_.back().other = scenario_.peers + helper;
+  }
 }
 
 void Misfortunes::add(Kind kind, std::size_t victim) {
@@ -101,6 +105,8 @@ void Misfortunes::strike(const Misfortune& misfortune) {
   switch (misfortune.kind) {
     case Kind::crash:
       return victim.crash();
+    case Kind::crash_helper:
+      return world_.host(misfortune.other).crash();
     case Kind::vanish:
       return victim.vanish();
     case Kind::freeze:

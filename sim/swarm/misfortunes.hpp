@@ -50,7 +50,8 @@ class Misfortunes {
     clog,
     skew,
     restart,
-    restart_anew
+    restart_anew,
+    crash_helper  // `other`, at a round of the victim
   };
   struct Misfortune {
     Kind kind;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "moshpit/invite.hpp"
+#include "peer/helper_peer.hpp"
 #include "sim/swarm/aftermath.hpp"
 #include "sim/swarm/failpoints.hpp"
 #include "sim/swarm/forger.hpp"
@@ -113,6 +114,7 @@ class Run {
     SwarmPeerOptions options;
     options.membership = {run_, to_bytes(secret), is_outbound_only(index) && !is_unaware(index)};
     options.plan = plan();
+    options.helpers = helpers_;
     if (!scenario_.claim_places) options.place = index;
     options.steps = scenario_.steps;
     options.fragments = scenario_.fragments;
@@ -145,6 +147,9 @@ class Run {
     return is_outbound_only(peer) && peer + scenario_.unaware >= scenario_.peers;
   }
 
+  // Whether it counts as reachable depends on whom it has asked.
+  bool is_neighbour(std::size_t peer) const { return peer > 0 && peer < scenario_.lan; }
+
   std::optional<double> draw(const std::optional<Range>& range) {
     if (!range) return std::nullopt;
     return range->least + (range->most - range->least) * world_.random().unit();
@@ -161,23 +166,40 @@ class Run {
     options.clock_rate = draw(ranges.clock_rate).value_or(1);
     options.speed = draw(ranges.speed).value_or(1);
     options.costs = scenario_.costs;
+    options.house = index < scenario_.lan ? 1 : 0;
+    options.has_forwarded_port = index == 0;
     return world_.add_host(options);
   }
 
+  // Their hosts follow those of the peers.
+  void add_helpers() {
+    for (std::size_t i = 0; i < scenario_.helpers; ++i) {
+      helpers_.push_back(world_.add_host({.real_signatures = scenario_.real_signatures}).address());
+    }
+    for (std::size_t i = 0; i < scenario_.helpers; ++i) {
+      Host& host = world_.host(scenario_.peers + i);
+      host.start<HelperPeer>(host.loop(), host.transport(), host.credentials(),
+                             HelperPeer::Options{run_, to_bytes(secret), helpers_});
+    }
+  }
+
   void add_peer(std::size_t index) {
-    Host& host = add_host(index);
+    Host& host = world_.host(index);
     SwarmPeerOptions options = options_of(index);
     options.comes_after = static_cast<std::int64_t>(index) * scenario_.comes_every;
     if (index > 0) options.entrance = entrance_of(index);
     if (options.poison != Poison::none) judge_.knows_poisoner(host.id());
-    if (is_outbound_only(index)) judge_.knows_guest(host.id());
+    const bool is_guest = is_outbound_only(index) && helpers_.empty();
+    if (is_guest || is_neighbour(index)) judge_.knows_guest(host.id());
     add(host, std::move(options));
   }
 
   // As an invite has them: of members that accept connections, so of the first that have had the
   // time to join.
   std::vector<Address> entrance_of(std::size_t index) {
-    if (scenario_.comes_every == Duration{0}) return {world_.host(0).address()};
+    if (!helpers_.empty()) return helpers_;
+    const bool knows_the_first = scenario_.comes_every == Duration{0} || scenario_.lan > 0;
+    if (knows_the_first) return {world_.host(0).address()};
     const auto behind = static_cast<std::size_t>(joining_usually_takes / scenario_.comes_every);
     const std::size_t members = index > behind ? index - behind : 1;
     const std::size_t reachable = std::min(members, scenario_.peers - scenario_.outbound_only);
@@ -211,6 +233,7 @@ class Run {
 
   // Of those who live on, as an invite carries several.
   std::vector<Address> addresses_besides(std::size_t index) {
+    if (!helpers_.empty()) return helpers_;
     std::vector<Address> addresses;
     for (std::size_t i = 0; i < scenario_.peers; ++i) {
       if (addresses.size() == Invite::most_addresses) break;
@@ -259,6 +282,8 @@ class Run {
   }
 
   bool everybody_joins() {
+    for (std::size_t i = 0; i < scenario_.peers; ++i) add_host(i);
+    add_helpers();
     for (std::size_t i = 0; i < scenario_.peers; ++i) add_peer(i);
     for (std::size_t i = 0; i < scenario_.faults.forge; ++i) add_forger();
     // Whoever has joined stays joined, so each is looked at once.
@@ -283,7 +308,7 @@ class Run {
     for (std::size_t i = 0; i < peers_.size(); ++i) {
       const auto& network = peers_[i]->participant().network();
       const bool told = !network.self().addresses.empty();
-      if (told != is_outbound_only(i)) continue;
+      if (told != is_outbound_only(i) || is_neighbour(i)) continue;
       findings_.add("addresses", fmt::format("peer {} {}", i,
                                              told ? "cannot be dialled and does not know"
                                                   : "can be dialled and believes that it cannot"));
@@ -408,6 +433,7 @@ class Run {
   // Owned by their hosts. Those that are gone() are not looked at.
   std::vector<SwarmPeer*> peers_;
   std::vector<std::pair<Host*, Forger*>> forgers_;
+  std::vector<Address> helpers_;
   std::size_t joined_ = 0;
   std::size_t done_ = 0;  // so many of the first have taken their steps
 };

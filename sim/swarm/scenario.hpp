@@ -39,6 +39,7 @@ struct Faults {
   std::size_t poison = 0;        // peers that contribute what is not allowed in
   std::size_t repeat = 0;        // peers that send every chunk several times
   std::size_t forge = 0;         // further hosts that speak in the names of others (forger.hpp)
+  std::size_t crash_helper = 0;  // helpers that are killed during a round
 
   // Each strikes another peer.
   std::size_t victims() const {
@@ -46,7 +47,7 @@ struct Faults {
            restart_anew;
   }
   // Repeats and forgeries do no harm.
-  bool none() const { return victims() + crash_late + poison == 0; }
+  bool none() const { return victims() + crash_late + poison + crash_helper == 0; }
   // Peers that live cannot hear each other for a while: one may be alone, which is no fault of its.
   bool part() const { return cut + cut_one_way + split > 0; }
 };
@@ -76,7 +77,12 @@ struct Scenario {
   std::size_t late = 0;  // peers that come when the others are under way
   std::size_t outbound_only = 0;  // the last of them accept no connections
   std::size_t unaware = 0;        // the last of those find it out by themselves
-  double grouped = 0;             // of the peers' rounds at least this share must be with others
+  std::size_t helpers = 0;        // further hosts, which relay links (peer/helper_peer.hpp)
+  // The first so many peers are behind one router, which forwards a port to the very first only.
+  std::size_t lan = 0;
+  // From this step on, each round must average all peers and lose none; 0: not judged.
+  std::uint64_t whole_from_step = 0;
+  double grouped = 0;  // of the peers' rounds at least this share must be with others
   bool unequal_weights = false;
   std::vector<Codec> codecs{Codec::fp32};  // the seeds take turns; at least one
   // The steps take turns with so many error-feedback residuals. A round knows nothing else of
@@ -98,7 +104,8 @@ struct Scenario {
   ComputeCosts costs;
   Faults faults;
 
-  bool faultless() const { return faults.none(); }
+  // A LAN costs some rounds, until the peers have found out who reaches whom.
+  bool faultless() const { return faults.none() && lan == 0; }
   // Nobody who lives is held up by anything but the death of another one.
   bool only_kills() const;
   bool has_aftermath() const { return aftermath || !faultless(); }

@@ -148,6 +148,8 @@ void read_hosts(Section& section, Scenario& scenario) {
   HostRanges& hosts = scenario.hosts;
   section.count("outbound_only", scenario.outbound_only, 0, peers_limit);
   section.count("unaware", scenario.unaware, 0, peers_limit);
+  section.count("helpers", scenario.helpers, 0, peers_limit);
+  section.count("lan", scenario.lan, 0, peers_limit);
   section.range("bytes_per_second_up", hosts.bytes_per_second_up, slowest_line, fastest_line);
   section.range("bytes_per_second_down", hosts.bytes_per_second_down, slowest_line, fastest_line);
   section.range("clock_rate", hosts.clock_rate, 1 / factor_limit, factor_limit);
@@ -178,6 +180,7 @@ void read_faults(Section& section, Faults& faults) {
   count("poison", faults.poison);
   count("repeat", faults.repeat);
   count("forge", faults.forge);
+  count("crash_helper", faults.crash_helper);
 }
 
 void read_scenario(Section& section, Scenario& scenario, std::string& grid) {
@@ -189,6 +192,7 @@ void read_scenario(Section& section, Scenario& scenario, std::string& grid) {
   section.count("window", scenario.window, 0, elements_limit);
   section.count("late", scenario.late, 0, peers_limit);
   section.number("grouped", scenario.grouped, 0, 1);
+  section.count("whole_from_step", scenario.whole_from_step, 0, steps_limit);
   section.flag("unequal_weights", scenario.unequal_weights);
   section.codecs("codecs", scenario.codecs);
   section.count("fragments", scenario.fragments, 1, steps_limit);
@@ -214,13 +218,18 @@ bool Scenario::only_kills() const {
   Faults others = faults;
   others.crash = 0;
   others.crash_late = 0;
+  others.crash_helper = 0;
   const bool is_quick = !hosts.bytes_per_second_up && !hosts.bytes_per_second_down &&
                         static_cast<double>(elements * sizeof(float)) < network.bytes_per_second;
-  return others.none() && others.forge == 0 && network.loss == 0 && is_quick;
+  return others.none() && others.forge == 0 && network.loss == 0 && is_quick && lan == 0;
 }
 
 Result<void> Scenario::check() const {
-  if (outbound_only >= peers) {
+  if (faults.crash_helper > 0 && faults.crash_helper >= helpers) {
+    return impossible(fmt::format("'crash_helper' ({}) must be below the number of helpers ({}).",
+                                  faults.crash_helper, helpers));
+  }
+  if (outbound_only > peers || (outbound_only == peers && helpers == 0)) {
     return impossible(
         fmt::format("{} of {} peers are outbound-only. At least one peer must accept connections.",
                     outbound_only, peers));

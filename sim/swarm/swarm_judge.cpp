@@ -36,6 +36,17 @@ void SwarmJudge::round_ended(std::size_t peer, const RoundReport& report,
   const bool is_tallied = !scenario_.local_work || report.time.step == 1;
   if (is_tallied && honest) tally_.ended(report, vector);
   count_bytes(report);
+  judge_wholeness(peer, report);
+}
+
+void SwarmJudge::judge_wholeness(std::size_t peer, const RoundReport& report) {
+  const std::uint64_t step = report.time.step;
+  if (scenario_.whole_from_step == 0 || step < scenario_.whole_from_step) return;
+  const bool averaged = report.outcome == RoundOutcome::averaged;
+  if (averaged && report.view.count() >= scenario_.peers && report.lost.empty()) return;
+  findings_.add("whole", fmt::format("peer {} averaged with {} of {} peers in step {}, and lost {}",
+                                     peer, averaged ? report.view.count() : 0, scenario_.peers,
+                                     step, report.lost.size()));
 }
 
 void SwarmJudge::count_bytes(const RoundReport& report) {

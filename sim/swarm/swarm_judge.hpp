@@ -49,6 +49,7 @@ class SwarmJudge {
   void judge_exactness();
   void judge_punctuality();
   void judge_company();
+  void judge_wholeness(std::size_t peer, const RoundReport& report);
   bool is_full() const { return scenario_.peers == scenario_.grid.places(); }
 
   const Scenario& scenario_;

@@ -52,6 +52,7 @@ void SwarmPeer::draw_values() {
 Task<> SwarmPeer::live() {
   draw_values();
   co_await loop_.sleep_for(options_.comes_after);
+  co_await link_to_helpers();
   co_await join();
   if (options_.late) co_await catch_up();
   joined_ = true;
@@ -105,6 +106,15 @@ Task<Result<void>> SwarmPeer::join_in_time(Application application) {
     auto joined = co_await participant_.join(application, deadline);
     if (joined || loop_.now() >= deadline) co_return joined;
     co_await loop_.sleep_for(1s);
+  }
+}
+
+// One may have been killed.
+Task<> SwarmPeer::link_to_helpers() {
+  const Time deadline = loop_.now() + joining_takes;
+  for (const Address& address : options_.helpers) {
+    const auto helper = co_await participant_.network().connect_to(address, deadline);
+    if (helper) co_await participant_.dial_back().consult(*helper, deadline);
   }
 }
 

@@ -30,6 +30,7 @@ struct SwarmPeerOptions {
   Membership membership;
   RunPlan plan;
   std::vector<Address> entrance;  // empty: this peer founds the run
+  std::vector<Address> helpers;   // it links to them first, as to meeting points
   std::optional<std::uint64_t> place;
   std::uint64_t steps = 2;  // until it is done
   std::uint64_t fragments = 1;
@@ -84,6 +85,7 @@ class SwarmPeer final : public RoundObserver {
  private:
   void draw_values();
   Task<> live();
+  Task<> link_to_helpers();
   Task<> join();
   Task<Result<void>> join_in_time(Application application);
   Task<> catch_up();
