@@ -118,6 +118,13 @@ if(MOSHPIT_SANITIZE)
   endforeach()
 endif()
 
+# Skipped without root and nftables.
+if(NOT MOSHPIT_SANITIZE)
+  add_test(NAME nat_helper COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/helper_test.py
+           $<TARGET_FILE:moshpit_program>)
+  set_tests_properties(nat_helper PROPERTIES TIMEOUT ${patience} RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+endif()
+
 if(TARGET moshpit_program_torch)
   add_test(NAME loopback_torch COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/loopback/torch_test.py
            $<TARGET_FILE:moshpit_program>)

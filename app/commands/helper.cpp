@@ -32,7 +32,7 @@ constexpr int looks_before_helper_warning = 5;
 
 void tell_helper_status(const Helper& helper, const HelperStatus& status, const Output& output) {
   output.event({{"event", "helper"},
-                {"id", helper.id().text()},
+                {"peer", helper.id().text()},
                 {"addresses", status.addresses},
                 {"trainers", status.trainers},
                 {"outbound_only", status.outbound_only},
