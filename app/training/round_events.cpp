@@ -29,6 +29,8 @@ const char* name_of(LossReason reason) {
       return "silent";
     case LossReason::refused:
       return "refused";
+    case LossReason::unreachable:
+      return "unreachable";
   }
   return "";
 }
@@ -61,7 +63,8 @@ nlohmann::json lost_peers(const RoundReport& report) {
   for (const LostPeer& lost : report.lost) {
     list.push_back({{"peer", lost.peer.text()},
                     {"reason", name_of(lost.reason)},
-                    {"sentence", lost.sentence}});
+                    {"sentence", lost.sentence},
+                    {"addresses", lost.addresses}});
   }
   return list;
 }

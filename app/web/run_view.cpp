@@ -28,6 +28,7 @@ constexpr std::size_t most_losses = 16'384;
 
 std::string_view how(LossReason reason) {
   if (reason == LossReason::refused) return "it sent invalid data";
+  if (reason == LossReason::unreachable) return "it was unreachable";
   return reason == LossReason::silent ? "it stopped responding" : "it disconnected";
 }
 

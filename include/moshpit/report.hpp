@@ -38,12 +38,14 @@ enum class LossReason {
   disconnected,  // its link closed, or it left the run
   silent,        // its link stands, and it made no progress for longer than the suspicion limit
   refused,  // it sent something that is not allowed in: not finite, wrong size, wrong round, ...
+  unreachable,  // this peer needed a link to it, and had none at any time of the round
 };
 
 struct LostPeer {
   PeerId peer;
   LossReason reason = LossReason::disconnected;
-  std::string sentence;  // what happened, for a person
+  std::string sentence;                  // what happened, for a person
+  std::vector<std::string> addresses{};  // at which it is unreachable; none if it is outbound-only
 };
 
 // The same as other peers hear of it afterwards.

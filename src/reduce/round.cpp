@@ -87,6 +87,7 @@ Task<> Round::run() {
 Task<> Round::send_to(std::size_t to) {
   const PeerId peer = group_.members[to].id;
   while (network_.loop().now() < answers_until()) {
+    if (reducer_.wants_link_to(to)) link_wanted_.set(to);
     co_await connect(to);
     send_notes();
     if (send_next(to)) {
@@ -99,6 +100,25 @@ Task<> Round::send_to(std::size_t to) {
     work_[to]->reset();
     co_await work_[to]->wait_until(again);
   }
+}
+
+// The reducer sees only that nothing comes. Without a link that says nothing about the member.
+LostPeer Round::as_reported(Loss loss) const {
+  const Contact& member = group_.members[loss.member];
+  const bool had_link = link_closed_[loss.member] || network_.connected(member.id) ||
+                        traffic_.has_heard(loss.member) || traffic_.sent_to(loss.member) > 0;
+  if (had_link || !link_wanted_[loss.member]) {
+    return {member.id, loss.reason, std::move(loss.sentence)};
+  }
+  LostPeer lost{member.id, LossReason::unreachable,
+                member.relayed
+                    ? "unreachable through the helpers"
+                    : "unreachable: it is outbound-only, and did not connect to this peer"};
+  for (const Address& address : member.addresses) lost.addresses.push_back(address.text());
+  if (!lost.addresses.empty()) {
+    lost.sentence = fmt::format("unreachable at {}", fmt::join(lost.addresses, ", "));
+  }
+  return lost;
 }
 
 // The next turn of run(). As long as there may be chunks to sum, it comes as soon as the loop has
@@ -232,6 +252,7 @@ void Round::hear(const PeerId& from, Bytes frame) {
 void Round::disconnected(const PeerId& peer, LinkEnd end) {
   const auto member = index_of(peer);
   if (!member || *member == group_.self) return;
+  link_closed_.set(*member);
   const char* what = end == LinkEnd::left ? "it left the run" : "its connection closed";
   const Duration after = network_.loop().now() - start_;
   reducer_.disconnected(*member, fmt::format("{} {:.2f} s into the round", what, seconds(after)),
@@ -306,10 +327,7 @@ RoundReport Round::report() const {
   for (const ChunkReport& chunk : report.chunks) {
     if (chunk.contributors.count() > 1) report.outcome = RoundOutcome::averaged;
   }
-  for (Loss& loss : reducer_.losses()) {
-    report.lost.push_back(
-        LostPeer{report.members[loss.member], loss.reason, std::move(loss.sentence)});
-  }
+  for (Loss& loss : reducer_.losses()) report.lost.push_back(as_reported(std::move(loss)));
   report.bytes_sent = reducer_.counters().bytes_sent;
   report.bytes_received = reducer_.counters().bytes_received;
   report.traffic = traffic_.of_members();

@@ -57,6 +57,7 @@ class Round {
   void send_notes();
   Duration pause_before_next(std::size_t to) const;
   std::optional<std::size_t> index_of(const PeerId& peer) const;
+  LostPeer as_reported(Loss loss) const;
   Time due() const;
   void issue_complete();
   void look_for_parts();
@@ -71,6 +72,8 @@ class Round {
   RoundClock clock_;
   Reducer reducer_;
   RoundTraffic traffic_;
+  MemberSet link_wanted_;  // at some time of the round
+  MemberSet link_closed_;
   std::size_t offered_ = 0;
   Time tick_at_{};
   std::size_t window_;                        // bytes that may wait on a link

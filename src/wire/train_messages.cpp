@@ -58,7 +58,7 @@ std::optional<StateOffer> offer_from_wire(const wire::StateOffer& message) {
 
 std::optional<PastLoss> loss_from_wire(const wire::PastLoss& message) {
   const auto peer = id_from_wire<PeerId>(message.peer());
-  const bool sound = message.reason() <= static_cast<std::uint32_t>(LossReason::refused);
+  const bool sound = message.reason() <= static_cast<std::uint32_t>(LossReason::unreachable);
   if (!peer || !sound) return std::nullopt;
   return PastLoss{*peer, message.step(), static_cast<LossReason>(message.reason())};
 }
