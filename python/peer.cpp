@@ -212,6 +212,8 @@ void add_standings(py::module_& module) {
       .def_property_readonly(
           "advice", [](const Snapshot& self) { return in_words_of_python(self.advice); },
           "A connection problem and its fix, or an empty string.")
+      .def_readonly("partition", &Snapshot::partition,
+                    "The latest message about a network partition or its healing, if any.")
       .def_readonly("grid", &Snapshot::grid)
       .def_readonly("place", &Snapshot::place, "Its position on the grid.")
       .def_readonly("step", &Snapshot::step, "The global step.")

@@ -66,6 +66,8 @@ int take_part_in(const JoinOptions& options) {
   const std::string argument = options.invite.ends_with(".toml") ? "" : options.invite;
   auto invite = required_invite(argument, options.participation.invite_file);
   if (!invite) return output.fail(invite.error());
+  if (const auto allowed = check_full_access(*invite); !allowed)
+    return output.fail(allowed.error());
   if (was_in(invite->run, options.participation.peer.identity)) {
     output.say("Rejoining this peer's previous run; waiting up to 90 s for an answer.");
   }

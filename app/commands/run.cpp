@@ -195,6 +195,8 @@ int start_run(RunOptions options) {
     return output.fail(become_torch_program());
   auto invite = invite_to_run_with(options);
   if (!invite) return output.fail(invite.error());
+  const auto allowed = *invite ? check_full_access(**invite) : Result<void>();
+  if (!allowed) return output.fail(allowed.error());
   const PeerOptions& peer = options.participation.peer;
   if (!*invite && peer.outbound_only && peer.advertise.empty()) {
     return output.fail(

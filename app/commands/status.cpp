@@ -61,7 +61,8 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
   output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n", plan.model, grid.text(),
                          members.size(), members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);
-  if (!is_premade(watcher.invite())) output.say("\n" + how_to_join(plan, invite));
+  const bool is_worth_passing_on = !watcher.invite().watch_only && !is_premade(watcher.invite());
+  if (is_worth_passing_on) output.say("\n" + how_to_join(plan, invite));
 }
 
 int show_status(const StatusOptions& options) {

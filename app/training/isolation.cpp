@@ -30,7 +30,29 @@ void Isolation::take(const std::string& advice) {
   output_.say((advice.empty() ? "Others can connect to this peer now." : advice) + "\n");
 }
 
+void Isolation::partition_changed(const Notice& notice) const {
+  nlohmann::json peers = nlohmann::json::array();
+  for (const PeerId& peer : notice.peers) peers.push_back(peer.text());
+  output_.event({{"event", "partition"},
+                 {"healed", notice.kind == NoticeKind::healed},
+                 {"peers", peers},
+                 {"message", notice.sentence}});
+  output_.say(notice.sentence);
+}
+
+void Isolation::tell_of_unreachable(const RoundReport& report) {
+  for (std::size_t i = 0; i < report.members.size(); ++i) {
+    if (report.view[i] && report.lost.empty()) unreachable_.erase(report.members[i]);
+  }
+  for (const LostPeer& lost : report.lost) {
+    if (lost.reason != LossReason::unreachable || !unreachable_.insert(lost.peer).second) continue;
+    output_.say(fmt::format("Peer {} is {}. If it is running, 'moshpit doctor' there shows why.",
+                            lost.peer.brief(), lost.sentence));
+  }
+}
+
 void Isolation::round_ended(const RoundReport& report) {
+  tell_of_unreachable(report);
   if (report.outcome == RoundOutcome::averaged) {
     if (rounds_without_ >= rounds_to_notice) output_.say("Averaging with others again.");
     had_company_ = true;

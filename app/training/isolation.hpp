@@ -1,7 +1,9 @@
 // Isolation: tells a person what nobody sees in a line of progress: that a peer which averaged with
-// others no longer does, that it does again, and that others cannot connect to it.
+// others no longer does, that it does again, that others cannot connect to it or it to them, and
+// that the network is partitioned.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "app/system/output.hpp"
@@ -20,11 +22,15 @@ class Isolation {
   // The advice of this moment, as look() gets it from the peer; empty while others can connect.
   void take(const std::string& advice);
   void round_ended(const RoundReport& report);
+  void partition_changed(const Notice& notice) const;
 
  private:
+  void tell_of_unreachable(const RoundReport& report);
+
   const Peer& peer_;
   const Output& output_;
-  std::string advice_;  // as last told
+  std::string advice_;            // as last told
+  std::set<PeerId> unreachable_;  // as told, until they are in a round's view again
   bool had_company_ = false;
   int rounds_without_ = 0;  // since then
 };

@@ -20,6 +20,10 @@ constexpr auto invite_every = 5min;
 
 void TrainingTeller::tell_rounds() {
   for (const Notice& notice : peer_.poll_notices()) {
+    if (notice.kind != NoticeKind::round) {
+      isolation_.partition_changed(notice);
+      continue;
+    }
     output_.event(round_event(notice.report));
     isolation_.round_ended(notice.report);
   }

@@ -19,6 +19,9 @@ struct Invite {
   RunId run;
   std::vector<std::byte> secret;
   std::vector<std::string> addresses;  // "HOST:PORT", at least one
+  // Of an invite from watch_only_invite(). Its secret admits only observers.
+  bool watch_only = false;
+  bool from_premade = false;  // it was derived from a pre-made invite (meeting.hpp)
 
   // "moshpit1:" and one word of letters, digits, '-' and '_', with a checksum against half-copied
   // invites.
@@ -27,5 +30,13 @@ struct Invite {
   // ErrorCode::invalid_argument with a sentence if the text is no invite, or not a whole one.
   static Result<Invite> parse(std::string_view text);
 };
+
+// An invite for PeerOptions::observer, whose text begins with "moshpit3:". It can read the plan and
+// the peers' progress. The run's peers refuse it everything else, and the full invite cannot be
+// computed from it. A watch-only invite is returned unchanged.
+Invite watch_only_invite(Invite invite);
+
+// ErrorCode::invalid_argument if the invite is watch-only.
+Result<void> check_full_access(const Invite& invite);
 
 }  // namespace moshpit

@@ -60,6 +60,7 @@ struct Snapshot {
   // part as one that accepts none, and this sentence says what to do. Or some refuse it, because
   // another machine takes part with the same key. Otherwise empty.
   std::string advice;
+  std::string partition;          // the sentence of the latest Notice of a partition or its healing
   Grid grid;                      // on which it averages, or will in the coming step
   std::string place;              // the grid key, as "(2,*)"
   std::uint64_t step = 0;         // the run's clock: averaging steps begun so far
@@ -100,10 +101,18 @@ struct RunProgress {
   std::string sentence;  // "1480 of 4096 samples by 7 peers, 310 samples/s: 8.4 s to go"
 };
 
-// A round that ended, with a sentence for a person.
+enum class NoticeKind : std::uint8_t {
+  round,      // has ended
+  partition,  // a quarter or more of the peers have fallen silent together
+  healed,     // they, or some of them, answer again
+};
+
+// Something that happened, with a sentence for a person.
 struct Notice {
   std::string sentence;
-  RoundReport report;
+  RoundReport report;  // of a round
+  NoticeKind kind = NoticeKind::round;
+  std::vector<PeerId> peers{};  // who fell silent, or who is back
 };
 
 // What a run has come to at one of its steps: whatever a late peer needs in order to go on from
@@ -279,7 +288,7 @@ class Peer {
   // look-up in the directory.
   std::vector<MemberStatus> members() const;
 
-  // The rounds that ended since the last call, oldest first. At most 1,024 are kept;
+  // The rounds and partitions since the last call, oldest first. At most 1,024 are kept;
   // notices_dropped() counts the others.
   std::vector<Notice> poll_notices();
   std::uint64_t notices_dropped() const;

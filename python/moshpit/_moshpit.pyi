@@ -95,6 +95,7 @@ class Snapshot:
     id: str
     addresses: List[str]
     advice: str
+    partition: str
     grid: str
     place: str
     step: int

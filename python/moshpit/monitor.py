@@ -31,6 +31,7 @@ class Monitor:
         self._lost_at: dict[str, int] = {}  # their records outlive them
         self._digests: dict[int, str] = {}
         self._steps_alone = 0
+        self._partition = ""  # the latest message about one
         self._said_at: dict[str, float] = {}
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._watch, name="moshpit-monitor", daemon=True)
@@ -117,6 +118,10 @@ class Monitor:
             return False
         if self._is_due("lookup", _LOOKUP_PER_PEER * self.peers()):
             self.look_up_members()
+        partition = peer.snapshot().partition
+        if partition != self._partition:
+            self._partition = partition
+            logger.warning("%s", partition)
         since = self.waits_since
         if since is not None:
             self._tell_of_wait(peer, time.monotonic() - since)

@@ -36,6 +36,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::reduce:
     case Protocol::census:
     case Protocol::meeting:
+    case Protocol::probe:
     case Protocol::relay:
       break;
   }
@@ -66,6 +67,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::reduce:
     case Protocol::census:
     case Protocol::meeting:
+    case Protocol::probe:
     case Protocol::relay:
       break;
   }
@@ -88,6 +90,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::train:
     case Protocol::dial_back:
     case Protocol::meeting:
+    case Protocol::probe:
     case Protocol::relay:
       break;
   }

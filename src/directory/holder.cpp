@@ -65,9 +65,14 @@ DirectoryAnswer Holder::answer(const Contact& from, const DirectoryQuestion& que
   const Time now = network_.loop().now();
   take(question.records, from.id, question.told);
   storage_.watch(question.key, from.id, now + question.watch, now);
+  return read(from.id, question, table);
+}
+
+DirectoryAnswer Holder::read(const PeerId& asker, const DirectoryQuestion& question,
+                             const RoutingTable& table) {
   DirectoryAnswer answer;
-  if (question.wants_closest) add_closest(from.id, question, table, answer);
-  if (question.wanted != WantedRecords::none) add_records(from.id, question, answer);
+  if (question.wants_closest) add_closest(asker, question, table, answer);
+  if (question.wanted != WantedRecords::none) add_records(asker, question, answer);
   return answer;
 }
 

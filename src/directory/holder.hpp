@@ -29,6 +29,9 @@ class Holder {
 
   DirectoryAnswer answer(const Contact& from, const DirectoryQuestion& question,
                          const RoutingTable& table);
+  // The same answer, without keeping anything of the question.
+  DirectoryAnswer read(const PeerId& asker, const DirectoryQuestion& question,
+                       const RoutingTable& table);
 
   // Keeps what is in order and tells those who watch, but not those to whom `from` brings its own
   // records itself (DirectoryQuestion::told).

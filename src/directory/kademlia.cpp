@@ -201,6 +201,12 @@ Task<Bytes> KademliaDirectory::answer(Contact from, Bytes question) {
   co_return encode(holder_.answer(from, *decoded, neighbourhood_.table()));
 }
 
+// Its records and its wish to be notified are ignored.
+Task<Bytes> KademliaDirectory::answer_watcher(PeerId from, Bytes question) {
+  const auto decoded = decode_directory_question(question);
+  co_return decoded ? encode(holder_.read(from, *decoded, neighbourhood_.table())) : Bytes();
+}
+
 void KademliaDirectory::hear(const PeerId& from, Bytes message) {
   const auto change = decode_directory_change(message);
   if (!change) return;

@@ -48,6 +48,7 @@ class KademliaDirectory final : public Directory, public Service {
   std::unique_ptr<Watch> attend(DirectoryKey key, Bytes value) override;
 
   Task<Bytes> answer(Contact from, Bytes question) override;
+  Task<Bytes> answer_watcher(PeerId from, Bytes question) override;
   void hear(const PeerId& from, Bytes message) override;
   void disconnected(const PeerId& peer, LinkEnd end) override;
 

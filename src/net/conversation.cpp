@@ -35,6 +35,8 @@ constexpr std::size_t member_frame_limit = message_limit + envelope_size;
 
 // Questions of one link that are answered at a time: more than any protocol asks a peer at once.
 constexpr std::size_t answering_limit = 256;
+// A watcher is trusted less, and is in no hurry.
+constexpr std::size_t answering_limit_of_watcher = 2;
 
 // Further questions wait their turn. The link goes on being read, because an answer that the other
 // side's questions wait for may stand behind them; so what waits must be bounded, and a peer beyond
@@ -77,7 +79,7 @@ Conversation::Conversation(Loop& loop, Owner& owner, LinkId id, std::unique_ptr<
 
 void Conversation::begin(Hello hello, Fulfilment<Result<Contact>> greeting) {
   our_dial_number_ = hello.dial_number;
-  hello.proof = prove_membership(membership_, link_->binding(), role_, hello.sender.id);
+  hello.watch_only = membership_.watch_only;
   unsaid_ = std::move(hello);
   greeting_ = std::move(greeting);
   if (role_ == Role::dialler) say_hello();
@@ -85,6 +87,8 @@ void Conversation::begin(Hello hello, Fulfilment<Result<Contact>> greeting) {
 }
 
 void Conversation::say_hello() {
+  const Membership proven = unsaid_->watch_only ? as_watcher(membership_) : membership_;
+  unsaid_->proof = prove_membership(proven, link_->binding(), role_, unsaid_->sender.id);
   link_->send(encode(*unsaid_), Priority::control);
   unsaid_.reset();
 }
@@ -137,6 +141,7 @@ Task<bool> Conversation::answer_the_door() {
   const auto objection = co_await owner_.objection(hello.sender.id, hello.incarnation);
   if (ended_) co_return false;
   if (objection) co_return refuse(*objection, hello.version);
+  unsaid_->watch_only = hello.watch_only;
   say_hello();
   let_in(hello);
   co_return true;
@@ -145,7 +150,7 @@ Task<bool> Conversation::answer_the_door() {
 void Conversation::let_in(const Hello& hello) {
   theirs_ = hello;
   if (theirs_->outbound_only) theirs_->sender.addresses.clear();
-  link_->set_frame_limit(member_frame_limit);
+  if (!is_of_watcher()) link_->set_frame_limit(member_frame_limit);
   owner_.greeted(*this);
   greeting_.fulfil(theirs_->sender);
 }
@@ -194,7 +199,7 @@ bool Conversation::take_frame(Bytes frame) {
 
 bool Conversation::take_question(Question question) {
   used(question.protocol);
-  if (answering_ < answering_limit) {
+  if (answering_ < (is_of_watcher() ? answering_limit_of_watcher : answering_limit)) {
     ++answering_;
     owner_.asked(*this, question.protocol, question.id, std::move(question.payload));
     return true;

@@ -66,6 +66,8 @@ class Conversation {
   std::size_t backlog() const { return link_->backlog(); }
   bool is_greeted() const { return theirs_.has_value(); }
   const Hello& theirs() const { return *theirs_; }  // Requires: is_greeted().
+  // The other side has dialled, and has proven only the watch secret.
+  bool is_of_watcher() const { return role_ == Role::acceptor && theirs_ && theirs_->watch_only; }
   std::uint64_t our_dial_number() const { return our_dial_number_; }
   bool refused_them() const { return refused_; }
   // Why the other side did not let this one in, if it did not.

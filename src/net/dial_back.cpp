@@ -7,7 +7,6 @@
 #include "net/handshake.hpp"
 #include "net/listen_address.hpp"
 #include "net/reachable.hpp"
-#include "wire/net_messages.hpp"
 
 namespace moshpit {
 namespace {
@@ -51,7 +50,32 @@ std::string list(const std::vector<Address>& addresses) {
   return text;
 }
 
+// A loopback address means another machine to everybody else.
+bool is_worth_adding(const Address& found, const std::vector<Address>& known) {
+  return std::ranges::count(known, found) == 0 && found.port == known.back().port &&
+         reach_of(found.host) != Reach::machine;
+}
+
 }  // namespace
+
+Task<std::optional<DialBackAnswer>> ask_to_dial_back(Network& network, Contact member,
+                                                     Time deadline) {
+  const Duration patience = network.patience(member.id);
+  // More than a second, after which a lost first packet is sent again (RFC 6298, 2.1).
+  const Duration trial = std::min(longest_trial, dial_round_trips * patience);
+  const Time until = std::min(deadline, network.loop().now() + trial + patience);
+  const std::vector<Address> own = network.listening();  // those of its interfaces come last
+  Bytes question = encode(DialBackQuestion{own, trial, own.back().port});
+  const auto bytes = co_await network.ask(member, Protocol::dial_back, std::move(question), until);
+  co_return bytes ? decode_dial_back_answer(*bytes) : std::nullopt;
+}
+
+void put_outsiders_first(const Network& network, std::vector<Contact>& members) {
+  std::stable_partition(members.begin(), members.end(), [&network](const Contact& member) {
+    const auto remote = network.remote_of(member.id);
+    return remote && reach_of(remote->host) == Reach::anywhere;
+  });
+}
 
 DialBack::DialBack(Network& network)
     : network_(network), left_behind_(network.loop()), tasks_(network.loop()) {
@@ -121,6 +145,8 @@ bool DialBack::is_left_behind() const {
 // nothing about everybody else. It counts if nobody else is there.
 std::vector<Contact> DialBack::witnesses() const {
   std::vector<Contact> members = network_.connected_peers();
+  // One that needs a helper to reach this peer would only repeat that, and sees no address of it.
+  std::erase_if(members, [this](const Contact& member) { return network_.is_relayed(member.id); });
   if (!opinions_.dialable() && !is_left_behind()) std::erase_if(members, accepts_none);
   return members;
 }
@@ -133,6 +159,7 @@ Duration DialBack::until_next_question() const {
 Task<> DialBack::gather(Opinions& opinions, Time deadline) {
   std::vector<Contact> members = witnesses();
   network_.loop().random().shuffle(std::span(members));
+  put_outsiders_first(network_, members);
   for (const Contact& member : members) {
     if (opinions.decided() || opinions.tried() >= most_heard) break;
     if (network_.loop().now() >= deadline) break;
@@ -141,18 +168,14 @@ Task<> DialBack::gather(Opinions& opinions, Time deadline) {
 }
 
 Task<> DialBack::hear_from(Contact member, Opinions& opinions, Time deadline) {
-  if (heard_.contains(member.id)) co_return;
-  const Duration patience = network_.patience(member.id);
-  // More than a second, after which a lost first packet is sent again (RFC 6298, 2.1).
-  const Duration trial = std::min(longest_trial, dial_round_trips * patience);
-  const Time until = std::min(deadline, network_.loop().now() + trial + patience);
-  Bytes question = encode(DialBackQuestion{network_.listening(), trial});
-  const auto bytes = co_await network_.ask(member, Protocol::dial_back, std::move(question), until);
-  const auto answer = bytes ? decode_dial_back_answer(*bytes) : std::nullopt;
+  if (heard_.contains(member.id) || network_.is_relayed(member.id)) co_return;
+  const auto answer = co_await ask_to_dial_back(network_, member, deadline);
   if (!answer) co_return;
   heard_.insert(member.id);
   opinions.add(answer->reached);
   if (!answer->neighbours.empty()) neighbours_ = answer->neighbours;
+  const std::optional<Address>& found = answer->reached_at;
+  if (found && is_worth_adding(*found, network_.listening())) network_.add_address(*found);
 }
 
 std::string DialBack::advice() const {
@@ -177,16 +200,27 @@ std::string DialBack::advice() const {
 Task<Bytes> DialBack::answer(Contact from, Bytes question) {
   const auto asked = decode_dial_back_question(question);
   if (!asked || asked->addresses.empty() || !may_ask(from.id)) co_return Bytes();
-  const std::size_t sockets = asked->addresses.size();
+  const Contact tried = where_to_try(from.id, *asked);
+  const std::size_t sockets = tried.addresses.size();
   trials_ += sockets;
   const Time deadline = network_.loop().now() + std::min(asked->patience, longest_trial);
   const Contact asker{from.id, asked->addresses};
-  const bool reached = co_await network_.can_dial(asker, deadline);
+  const auto found = co_await network_.can_dial(tried, deadline);
+  const bool reached = found.has_value();
   trials_ -= sockets;
-  DialBackAnswer answer{reached};
+  DialBackAnswer answer{.reached = reached, .reached_at = found};
   if (reached) out_of_reach_.erase(asker.id);
   if (!reached) answer.neighbours = neighbours_of(asker);
   co_return encode(answer);
+}
+
+Contact DialBack::where_to_try(const PeerId& asker, const DialBackQuestion& question) const {
+  Contact contact{asker, question.addresses};
+  const auto source = network_.remote_of(asker);
+  if (!source || question.port == 0 || reach_of(source->host) == Reach::machine) return contact;
+  const Address seen{source->host, question.port};
+  if (std::ranges::count(contact.addresses, seen) == 0) contact.addresses.push_back(seen);
+  return contact;
 }
 
 // It is one itself for those who ask later.

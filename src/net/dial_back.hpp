@@ -6,12 +6,16 @@
 // and only so many at a time: a member makes others dial no more than by any Hello that names
 // addresses.
 //
+// The member also tries the asker's port at the host from which its link comes. So a cloud machine
+// learns its public address, which is on none of its interfaces.
+//
 // Whoever was not reached hears of others in its house who were not, and dials them when nobody is
 // left who accepts connections (docs/internals/networking.md).
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -21,8 +25,17 @@
 #include "loop/task_group.hpp"
 #include "net/network.hpp"
 #include "net/opinions.hpp"
+#include "wire/net_messages.hpp"
 
 namespace moshpit {
+
+// Asks one member to dial this peer, and changes nothing. Nothing if it did not try.
+// Requires: this peer listens.
+Task<std::optional<DialBackAnswer>> ask_to_dial_back(Network& network, Contact member,
+                                                     Time deadline);
+
+// Only a member outside of this peer's private network sees its public address.
+void put_outsiders_first(const Network& network, std::vector<Contact>& members);
 
 class DialBack final : public Service {
  public:
@@ -57,6 +70,7 @@ class DialBack final : public Service {
   std::vector<Contact> witnesses() const;
   bool is_left_behind() const;
   Duration until_next_question() const;
+  Contact where_to_try(const PeerId& asker, const DialBackQuestion& question) const;
   bool may_ask(const PeerId& asker);
   std::vector<Contact> neighbours_of(const Contact& asker);
 

@@ -1,5 +1,7 @@
 #include "net/handshake.hpp"
 
+#include "moshpit/invite.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -11,6 +13,17 @@ bool same(const Digest& one, const Digest& other) {
 }
 
 }  // namespace
+
+Bytes watch_secret_of(ByteView secret) {
+  const Digest digest = hmac_sha256(secret, as_bytes("watch-only"));
+  return to_bytes(ByteView(digest).first(Invite::secret_size));
+}
+
+Membership as_watcher(Membership membership) {
+  if (!membership.watch_only) membership.secret = watch_secret_of(membership.secret);
+  membership.watch_only = true;
+  return membership;
+}
 
 Digest prove_membership(const Membership& membership, ByteView binding, Role prover_role,
                         const PeerId& prover) {
@@ -24,7 +37,10 @@ Digest prove_membership(const Membership& membership, ByteView binding, Role pro
 std::optional<RefusalReason> judge(const Hello& hello, const Membership& membership,
                                    ByteView binding, Role role, const PeerId& peer) {
   if (hello.version != network_version) return RefusalReason::wrong_version;
-  const bool proven = same(hello.proof, prove_membership(membership, binding, role, peer));
+  const bool fits =
+      role == Role::acceptor ? hello.watch_only == membership.watch_only : !membership.watch_only;
+  const Membership claimed = hello.watch_only ? as_watcher(membership) : membership;
+  const bool proven = fits && same(hello.proof, prove_membership(claimed, binding, role, peer));
   if (!proven || hello.run != membership.run || hello.sender.id != peer) {
     return RefusalReason::not_a_member;
   }

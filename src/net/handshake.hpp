@@ -4,6 +4,9 @@
 //
 // The proof is HMAC-SHA-256(run secret, link binding | role | sender's peer id | run id). The
 // binding makes it worthless on any other link, the role on the same link in the other direction.
+//
+// A dialler may prove the watch secret instead, and the acceptor then answers with that one too. An
+// acceptor cannot choose it, so whoever a member dials is a member or is refused.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +25,11 @@ enum class Role : std::uint8_t { dialler = 0, acceptor = 1 };
 constexpr Role opposite(Role role) {
   return role == Role::dialler ? Role::acceptor : Role::dialler;
 }
+
+// The secret of a watch-only invite, by a one-way function.
+Bytes watch_secret_of(ByteView secret);
+// The same run with the watch secret.
+Membership as_watcher(Membership membership);
 
 Digest prove_membership(const Membership& membership, ByteView binding, Role prover_role,
                         const PeerId& prover);

@@ -13,6 +13,7 @@ struct Membership {
   bool outbound_only = false;  // accepts no connections: others do not try to dial it
   bool observer = false;       // only watches: others do not count it
   bool helper = false;         // an observer that relays links (forwarder.hpp)
+  bool watch_only = false;     // `secret` is watch_secret_of() the run's (handshake.hpp)
 };
 
 }  // namespace moshpit

@@ -15,6 +15,8 @@ Error too_late(const PeerId& peer, const char* what) {
 
 }  // namespace
 
+Task<Bytes> Service::answer_watcher(PeerId /*from*/, Bytes /*question*/) { co_return Bytes(); }
+
 Network::Network(Loop& loop, Transport& transport, const Credentials& credentials,
                  Membership membership)
     : state_(std::make_unique<State>(loop, transport, credentials, std::move(membership))) {}
@@ -27,6 +29,7 @@ const Credentials& Network::credentials() const { return state_->credentials; }
 Contact Network::self() const { return state_->self(); }
 std::vector<Address> Network::listening() const { return state_->listening(); }
 void Network::advertise(bool advertised) { state_->advertise(advertised); }
+void Network::add_address(Address address) { state_->add_address(std::move(address)); }
 
 void Network::serve(Protocol protocol, Service& service) { state_->serve(protocol, service); }
 void Network::stop_serving(Protocol protocol) { state_->stop_serving(protocol); }
@@ -55,11 +58,12 @@ Task<Result<Contact>> Network::connect_to(Address address, Time deadline) {
 void Network::use_detour(Detour detour) { state_->use_detour(std::move(detour)); }
 void Network::accept(std::unique_ptr<Link> link) { state_->accept(std::move(link)); }
 
-Task<bool> Network::can_dial(Contact to, Time deadline) {
-  Waiting<bool> found(state_->loop, deadline);
+Task<std::optional<Address>> Network::can_dial(Contact to, Time deadline) {
+  Waiting<Result<Address>> found(state_->loop, deadline);
   state_->try_addresses(to, deadline, Fulfilment(found));
-  auto in_time = co_await found;
-  co_return in_time.value_or(false);
+  auto outcome = co_await found;
+  if (!outcome || !*outcome) co_return std::nullopt;
+  co_return **std::move(outcome);
 }
 
 Task<Result<Bytes>> Network::ask(Contact to, Protocol protocol, Bytes question, Time deadline) {
@@ -111,6 +115,7 @@ bool Network::connected(const PeerId& peer) const { return state_->standing(peer
 bool Network::connected_to_anybody() const { return state_->connected_to_anybody(); }
 std::optional<Time> Network::cut_off_since() const { return state_->cut_off_since(); }
 bool Network::seems_without_line() const { return state_->seems_without_line(); }
+std::vector<Contact> Network::silenced() const { return state_->silenced(); }
 bool Network::is_out_of_reach(const Contact& peer) { return state_->is_out_of_reach(peer); }
 std::vector<Contact> Network::unreached() const { return state_->unreached(); }
 bool Network::has_a_double() const { return state_->has_a_double(); }
@@ -131,9 +136,14 @@ bool Network::is_relayed(const PeerId& peer) const {
   return connected(peer) && !state_->is_direct(peer);
 }
 
-std::string Network::source_of(const PeerId& peer) const {
+std::optional<Address> Network::remote_of(const PeerId& peer) const {
   const Conversation* conversation = state_->standing(peer);
   const auto address = Address::parse(conversation ? conversation->remote() : "");
+  return address ? std::optional(*address) : std::nullopt;
+}
+
+std::string Network::source_of(const PeerId& peer) const {
+  const auto address = remote_of(peer);
   return address ? house_of(address->host) : "";
 }
 

@@ -40,6 +40,7 @@ enum class Protocol : std::uint8_t {
   dial_back = 6,
   census = 7,
   meeting = 8,
+  probe = 9,
   relay = 10,
 };
 
@@ -52,6 +53,10 @@ class Service {
   // Answers a question; an empty answer means "I do not understand". Runs as a task of the Network,
   // also when the asker is gone meanwhile.
   virtual Task<Bytes> answer(Contact from, Bytes question) = 0;
+
+  // Answers a peer that has proven only the watch secret. This is all that such a peer can reach:
+  // its link counts nowhere, and its messages are dropped. The default refuses.
+  virtual Task<Bytes> answer_watcher(PeerId from, Bytes question);
 
   // A one-way message. Called from the loop; must not block. Messages of one priority come in the
   // order in which they were sent, except when one link replaces another.
@@ -87,6 +92,8 @@ class Network {
   // Whether others are told where it listens. Those who have a link to it hear of a change. They
   // are told from the beginning, and never if it was to accept no connections.
   void advertise(bool advertised);
+  // As Transport::add_address(), and those who have a link to it hear of it.
+  void add_address(Address address);
 
   // Questions under a protocol that nobody serves get an empty answer.
   void serve(Protocol protocol, Service& service);
@@ -108,9 +115,9 @@ class Network {
   void use_detour(Detour detour);
   void accept(std::unique_ptr<Link> link);
 
-  // Whether this peer is found at one of the contact's addresses, on a connection of its own, which
-  // ends at once. Dials all of them at the same time.
-  Task<bool> can_dial(Contact to, Time deadline);
+  // Where the contact is found first, on a connection of its own, which ends at once. Dials all of
+  // its addresses at the same time.
+  Task<std::optional<Address>> can_dial(Contact to, Time deadline);
 
   // Asks and waits for the answer; connects first if no link stands. ErrorCode::unreachable if the
   // link closed or no answer came in time, and the errors of connect().
@@ -149,6 +156,9 @@ class Network {
   // The last link fell silent, and so did the machine at its other end. If that machine closed the
   // link, or acknowledged what was sent to a frozen process, this peer's own network works.
   bool seems_without_line() const;
+  // Peers that have no link, and whose last one ended within the past minute because their machine
+  // fell silent. A killed process closes its links instead. Of observers only the last helper counts.
+  std::vector<Contact> silenced() const;
   // Of a peer that lives, as others have it: whether there is no direct way to it from here. One
   // that was dialled in vain is dialled once more when it is asked about: it may have been dead
   // then.
@@ -165,6 +175,8 @@ class Network {
   // Both are false without a link. A helper is also an observer.
   bool is_helper(const PeerId& peer) const;
   bool is_relayed(const PeerId& peer) const;  // the link goes through helpers
+  // The other end of the link to the peer; nothing without one.
+  std::optional<Address> remote_of(const PeerId& peer) const;
   // The house from which the peer's link comes (listen_address.hpp); empty without one.
   std::string source_of(const PeerId& peer) const;
 

@@ -208,16 +208,18 @@ void Network::State::connect(const Contact& to, Fulfilment<Result<void>> done) {
   dial_to(to).callers.push_back(std::move(done));
 }
 
-void Network::State::try_addresses(const Contact& to, Time deadline, Fulfilment<bool> found) {
+void Network::State::try_addresses(const Contact& to, Time deadline,
+                                   Fulfilment<Result<Address>> found) {
   tasks_.spawn(try_all(to, deadline, std::move(found)));
 }
 
 // For their own sake: no link comes of it.
-Task<> Network::State::try_all(Contact to, Time deadline, Fulfilment<bool> found) {
-  if (to.addresses.empty()) co_return found.fulfil(false);
+Task<> Network::State::try_all(Contact to, Time deadline, Fulfilment<Result<Address>> found) {
+  if (to.addresses.empty()) co_return found.fulfil(cannot_dial(to));
   const Duration at_once{0};
   const auto link = co_await first_link(loop, transport_, to, at_once, deadline);
-  found.fulfil(link.ok());
+  if (!link) co_return found.fulfil(link.error());
+  found.fulfil(Address::parse((*link)->remote()));
 }
 
 void Network::State::connect_to(const Address& address, Fulfilment<Result<Contact>> done) {

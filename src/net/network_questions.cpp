@@ -3,6 +3,12 @@
 #include "net/network_state.hpp"
 
 namespace moshpit {
+namespace {
+
+// A watcher reads a plan and some pages of records at a time.
+constexpr std::size_t unread_by_watcher_limit = std::size_t{1} << 20;
+
+}  // namespace
 
 // Answers when the task that holds it is done, also if it was cancelled: the other side counts on
 // one answer a question.
@@ -61,13 +67,16 @@ void Network::State::drain(const PeerId& to, std::size_t bytes, Time deadline,
 void Network::State::asked(Conversation& by, std::uint8_t protocol, std::uint32_t id,
                            Bytes question) {
   Served* known = served(protocol);
-  if (!known) return by.answer(id, {});
-  known->answers.spawn(answer_from(known->service, by.theirs().sender, std::move(question),
-                                   Reply(*this, by.id(), id)));
+  const bool watches = by.is_of_watcher();
+  if (!known || (watches && by.backlog() > unread_by_watcher_limit)) return by.answer(id, {});
+  Service& service = known->service;
+  Task<Bytes> answering = watches ? service.answer_watcher(by.peer(), std::move(question))
+                                  : service.answer(by.theirs().sender, std::move(question));
+  known->answers.spawn(send_answer(std::move(answering), Reply(*this, by.id(), id)));
 }
 
-Task<> Network::State::answer_from(Service& service, Contact from, Bytes question, Reply reply) {
-  Task<Bytes> answering = service.answer(std::move(from), std::move(question));
+Task<> Network::State::send_answer(Task<Bytes> task, Reply reply) {
+  Task<Bytes> answering = std::move(task);  // has ended before the reply is sent, in any case
   Bytes answer = co_await answering;  // no deadline: the asker has one, and stop_serving() ends it
   reply.answer = std::move(answer);
 }
@@ -81,11 +90,11 @@ Task<> Network::State::answer_self(Service& service, Bytes question,
 
 void Network::State::told(Conversation& by, std::uint8_t protocol, Bytes message) {
   Served* known = served(protocol);
-  if (known) known->service.hear(by.peer(), std::move(message));
+  if (known && !by.is_of_watcher()) known->service.hear(by.peer(), std::move(message));
 }
 
 void Network::State::measured(Conversation& with, Duration sample) {
-  round_trips_[with.peer()].add(sample);
+  if (!with.is_of_watcher()) round_trips_[with.peer()].add(sample);
 }
 
 // What is known.

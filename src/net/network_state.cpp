@@ -19,6 +19,12 @@ constexpr Duration pause_limit = 4 * tick_interval;
 // Strangers that have not said who they are. Each may make us hold a first frame of 64 KiB.
 constexpr std::size_t stranger_limit = 256;
 
+// A watch-only invite must not be enough to use up a peer's descriptors and memory.
+constexpr std::size_t watcher_limit = 32;
+
+// Several times as long as it takes to find all silent links (pulse.hpp).
+constexpr Duration silence_remembered = 1min;
+
 // For questions that anybody alive answers, and with nothing.
 constexpr std::uint8_t no_protocol = 0;
 
@@ -62,6 +68,11 @@ std::vector<Address> Network::State::listening() const {
 void Network::State::advertise(bool advertised) {
   if (membership_.outbound_only || advertised == advertised_) return;
   advertised_ = advertised;
+  tell_whereabouts();
+}
+
+void Network::State::add_address(Address address) {
+  transport_.add_address(std::move(address));
   tell_whereabouts();
 }
 
@@ -113,8 +124,32 @@ void Network::State::turn_a_stranger_out() {
   if (first != conversations_.end()) close(first->first);
 }
 
-// Whoever has greeted has a place in the table.
-std::size_t Network::State::strangers() const { return conversations_.size() - table_.size(); }
+// Whoever has greeted is a watcher or has a place in the table.
+std::size_t Network::State::strangers() const {
+  return conversations_.size() - table_.size() - watchers_.size();
+}
+
+// The oldest one makes room, and dials again if it is still there.
+void Network::State::admit_watcher(LinkId link) {
+  if (watchers_.size() == watcher_limit) close(*watchers_.begin());
+  watchers_.insert(link);
+}
+
+void Network::State::note_silenced(const Hello& theirs) {
+  const Time now = loop.now();
+  std::erase_if(silenced_,
+                [now](const auto& one) { return now - one.second.second > silence_remembered; });
+  const bool counts = !theirs.observer || (theirs.helper && helpers_.empty());
+  if (counts) silenced_[theirs.sender.id] = {theirs.sender, now};
+}
+
+std::vector<Contact> Network::State::silenced() const {
+  std::vector<Contact> peers;
+  for (const auto& [peer, last] : silenced_) {
+    if (loop.now() - last.second <= silence_remembered) peers.push_back(last.first);
+  }
+  return peers;
+}
 
 void Network::State::begin(std::unique_ptr<Link> link, Role role,
                            Fulfilment<Result<Contact>> greeting) {
@@ -153,6 +188,7 @@ bool Network::State::has_a_double() const {
 }
 
 void Network::State::greeted(Conversation& with) {
+  if (with.is_of_watcher()) return admit_watcher(with.id());
   const PeerId peer = with.peer();
   const bool dialled = with.role() == Role::dialler;
   const LinkFacts facts{peer, dialled ? credentials.id() : peer,
@@ -165,6 +201,7 @@ void Network::State::greeted(Conversation& with) {
   ++counters_.links_opened;
   const auto superfluous = table_.open(with.id(), facts);
   cut_off_since_.reset();
+  silenced_.erase(peer);
   if (!with.is_relayed()) dialled_in_vain_.erase(peer);
   if (with.theirs().helper && !with.is_relayed()) note_helper(peer, true);
   if (superfluous) conversations_.at(*superfluous)->say_farewell(leaving_);
@@ -183,7 +220,7 @@ bool Network::State::is_left_behind(const Conversation& before, const Conversati
 }
 
 void Network::State::retire(LinkId link) {
-  table_.retire(link);
+  if (!watchers_.contains(link)) table_.retire(link);
   conversations_.at(link)->say_farewell(leaving_);
 }
 
@@ -236,13 +273,14 @@ void Network::State::close(LinkId link) {
   if (conversation.refused_us() == RefusalReason::same_key) refused_for_its_key_ = loop.now();
   counters_.bytes_sent += conversation.bytes_sent();
   counters_.bytes_received += conversation.bytes_received();
-  if (!conversation.is_greeted()) return;
+  if (watchers_.erase(link) > 0 || !conversation.is_greeted()) return;
   const auto last_end = table_.close(link, end);
   if (leaving_ && table_.size() == 0) parted_.fulfil(true);
   if (!last_end) return;
   const PeerId peer = conversation.peer();
   round_trips_.take(peer);
   if (helpers_.contains(peer)) note_helper(peer, false);
+  if (last_end == LinkEnd::lost && is_machine_silent) note_silenced(conversation.theirs());
   if (last_end == LinkEnd::lost && !connected_to_anybody()) {
     cut_off_since_ = loop.now();
     cut_off_by_silence_ = is_machine_silent;

@@ -26,6 +26,7 @@ class Network::State final : public Conversation::Owner {
   bool is_observer() const { return membership_.observer; }
   std::vector<Address> listening() const;
   void advertise(bool advertised);
+  void add_address(Address address);
   void serve(Protocol protocol, Service& service);
   void stop_serving(Protocol protocol) {
     // Not found any more when its answers are cancelled: each may bring the next question.
@@ -37,7 +38,7 @@ class Network::State final : public Conversation::Owner {
 
   void connect(const Contact& to, Fulfilment<Result<void>> done);
   void connect_to(const Address& address, Fulfilment<Result<Contact>> done);
-  void try_addresses(const Contact& to, Time deadline, Fulfilment<bool> found);
+  void try_addresses(const Contact& to, Time deadline, Fulfilment<Result<Address>> found);
   void ask(const Contact& to, Protocol protocol, Bytes question, Fulfilment<Result<Bytes>> answer);
   bool tell(const PeerId& to, Protocol protocol, Frame message, Priority priority);
   void leave(Fulfilment<bool> parted);
@@ -50,6 +51,7 @@ class Network::State final : public Conversation::Owner {
   bool connected_to_anybody() const { return table_.standing() > 0; }
   std::optional<Time> cut_off_since() const { return cut_off_since_; }
   bool seems_without_line() const { return cut_off_since_ && cut_off_by_silence_; }
+  std::vector<Contact> silenced() const;
   bool is_out_of_reach(const Contact& peer);
   std::vector<Contact> unreached() const;
   bool is_direct(const PeerId& peer) const;
@@ -101,8 +103,8 @@ class Network::State final : public Conversation::Owner {
   Task<> take_detour(PeerId to);
   Task<Result<Contact>> greet(std::unique_ptr<Link> link);
   Task<> dial_for(Address address, Fulfilment<Result<Contact>> done);
-  Task<> try_all(Contact to, Time deadline, Fulfilment<bool> found);
-  Task<> answer_from(Service& service, Contact from, Bytes question, Reply reply);
+  Task<> try_all(Contact to, Time deadline, Fulfilment<Result<Address>> found);
+  Task<> send_answer(Task<Bytes> task, Reply reply);
   Task<> answer_self(Service& service, Bytes question, Fulfilment<Result<Bytes>> answer);
 
   Dial& dial_to(const Contact& to);
@@ -111,7 +113,7 @@ class Network::State final : public Conversation::Owner {
   void begin(std::unique_ptr<Link> link, Role role, Fulfilment<Result<Contact>> greeting);
   void tell_whereabouts();
   void note_helper(const PeerId& peer, bool is_linked);
-  bool has_detour() const { return detour_ && !helpers_.empty(); }
+  bool has_detour() const { return detour_ && !helpers_.empty() && !membership_.watch_only; }
   void tick(bool paused);
   bool is_being_replaced(const Conversation& conversation) const;
   bool is_left_behind(const Conversation& before, const Conversation& by) const;
@@ -119,6 +121,8 @@ class Network::State final : public Conversation::Owner {
   void close(LinkId link);
   std::size_t strangers() const;
   void turn_a_stranger_out();
+  void admit_watcher(LinkId link);
+  void note_silenced(const Hello& theirs);
   Served* served(std::uint8_t protocol);
 
   Transport& transport_;
@@ -134,11 +138,14 @@ class Network::State final : public Conversation::Owner {
   LinkTable table_;
   FlatMap<PeerId, RoundTrip> round_trips_;
   FlatMap<LinkId, std::unique_ptr<Conversation>> conversations_;
+  // The links of Conversation::is_of_watcher(). They are not in the table.
+  std::set<LinkId> watchers_;
   // Ended, and to be destroyed when none of their own tasks is running.
   std::vector<std::unique_ptr<Conversation>> ended_;
   Event any_ended_;
   std::optional<Time> cut_off_since_;
   bool cut_off_by_silence_ = false;
+  std::map<PeerId, std::pair<Contact, Time>> silenced_;  // and when
   std::map<PeerId, Dial> dials_under_way_;
   struct Failure {
     Time last{};

@@ -22,6 +22,7 @@ class TcpTransport::State {
   std::string host;                // where it listens
   std::vector<Address> addresses;  // what that means now
   std::optional<Address> advertised;
+  std::optional<Address> added;
   bool has_new_address = false;  // which moved() has not reported yet
   std::optional<TcpListener> listener;
 };
@@ -59,9 +60,15 @@ bool TcpTransport::moved() {
   return true;
 }
 
+void TcpTransport::add_address(Address address) {
+  MOSHPIT_ASSERT(state_->listener);
+  state_->added = std::move(address);
+}
+
 std::vector<Address> TcpTransport::addresses() const {
-  if (!state_->advertised) return state_->addresses;
-  return with_advertised(*state_->advertised, state_->addresses);
+  std::vector<Address> all = state_->addresses;
+  if (state_->added) all = with_advertised(*state_->added, std::move(all));
+  return state_->advertised ? with_advertised(*state_->advertised, std::move(all)) : all;
 }
 
 Task<Result<std::unique_ptr<Link>>> TcpTransport::dial(Address address,

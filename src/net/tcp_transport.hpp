@@ -35,6 +35,7 @@ class TcpTransport final : public Transport {
 
   std::vector<Address> addresses() const override;
   bool moved() override;
+  void add_address(Address address) override;
   Task<Result<std::unique_ptr<Link>>> dial(Address address, std::optional<PeerId> expected,
                                            Time deadline) override;
   Task<std::unique_ptr<Link>> accept() override;

@@ -78,6 +78,9 @@ class Transport {
   virtual std::vector<Address> addresses() const = 0;
   // Looks whether this machine has got others. True if so. Cheap enough for several times a second.
   virtual bool moved() { return false; }
+  // Another peer has reached this one there, although no interface has that address. addresses()
+  // names it from now on, in place of the one that was added before. Requires: it listens.
+  virtual void add_address(Address /*address*/) {}
 
   // Connects to one address. If `expected` is given, whoever answers there must prove that id, or
   // the result is ErrorCode::refused. Nobody there, or not in time: ErrorCode::unreachable.

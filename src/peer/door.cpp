@@ -10,6 +10,8 @@
 #include "base/spill_file.hpp"
 #include "moshpit/typed_path.hpp"
 #include "peer/option_checks.hpp"
+#include "peer/partition_reports.hpp"
+#include "peer/step_polling.hpp"
 
 namespace moshpit {
 namespace {
@@ -42,11 +44,14 @@ Error out_of_means(const std::error_code& reason) {
 
 }  // namespace
 
-Peer::Door::Door(Identity identity, RunId run, Bytes secret, BandwidthLimit limit)
-    : identity_(std::move(identity)), run_(run), secret_(std::move(secret)), bandwidth_(limit) {}
+Peer::Door::Door(Identity identity, Invite access, BandwidthLimit limit)
+    : identity_(std::move(identity)), access_(std::move(access)), bandwidth_(limit) {
+  access_.addresses.clear();
+}
 
-Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options, RunId run,
-                                                     Bytes secret) try {
+Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
+                                                     const Invite& invite) try {
+  if (auto problem = fit_to_invite(options, invite)) return *std::move(problem);
   if (!options.bandwidth.is_usable()) {
     return Error(ErrorCode::invalid_argument,
                  "PeerOptions::bandwidth is in bytes per second and must be at least " +
@@ -58,8 +63,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options,
   if (!listen) return listen.error();
   auto advertised = advertised_address(options, *listen);
   if (!advertised) return advertised.error();
-  std::unique_ptr<Door> door(
-      new Door(*std::move(identity), run, std::move(secret), options.bandwidth));
+  std::unique_ptr<Door> door(new Door(*std::move(identity), invite, options.bandwidth));
   auto transport = TcpTransport::listen(door->loop_, door->identity_, *listen,
                                         options.plaintext ? Cover::plaintext : Cover::encrypted,
                                         door->bandwidth_);
@@ -68,9 +72,9 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(const PeerOptions& options,
   if (*advertised) door->transport_->advertise(**std::move(advertised));
 
   Loop& loop = door->loop_.loop();
-  door->participant_.emplace(
-      loop, *door->transport_, door->identity_,
-      Membership{run, door->secret_, options.outbound_only, options.observer});
+  Membership membership{invite.run, invite.secret, options.outbound_only, options.observer};
+  membership.watch_only = invite.watch_only;
+  door->participant_.emplace(loop, *door->transport_, door->identity_, std::move(membership));
   door->tasks_.emplace(loop);
   door->thread_ = std::thread([&real = door->loop_] { real.run(); });
   return door;
@@ -166,6 +170,8 @@ void Peer::Door::member(bool started_the_run) {
     participant_->averager().observe(notices_);
     tasks_->spawn(mirror_clock());
     tasks_->spawn(participant_->follow_progress());
+    tasks_->spawn(report_partitions(participant_->network(), notices_));
+    if (access_.watch_only) tasks_->spawn(poll_global_step(*participant_));
   });
 }
 
@@ -211,7 +217,7 @@ Task<> Peer::Door::run_step(StepRequest request, StepPromise promise) {
 // One address of each peer, this one first; then its others, as those of a second network.
 Invite Peer::Door::invite() {
   if (premade_) return *premade_;
-  Invite invite{run_, secret_, {}};
+  Invite invite = access_;
   const auto add = [&](const Address& address) {
     if (invite.addresses.size() == Invite::most_addresses) return;
     invite.addresses.push_back(address.text());
@@ -231,7 +237,7 @@ Invite Peer::Door::invite() {
 }
 
 Snapshot Peer::Door::snapshot() {
-  return call([](Participant& participant) {
+  return call([this](Participant& participant) {
     const Network& network = participant.network();
     Snapshot snapshot;
     snapshot.id = network.id();
@@ -239,6 +245,7 @@ Snapshot Peer::Door::snapshot() {
       snapshot.addresses.push_back(address.text());
     }
     snapshot.advice = participant.advice();
+    snapshot.partition = notices_.about_partition();
     for (const Contact& peer : network.connected_peers()) {
       if (!network.is_observer(peer.id)) snapshot.connected.push_back(peer.id);
     }

@@ -28,7 +28,8 @@ namespace moshpit {
 
 class Peer::Door {
  public:
-  static Result<std::unique_ptr<Door>> open(const PeerOptions& options, RunId run, Bytes secret);
+  // Ignores the invite's addresses.
+  static Result<std::unique_ptr<Door>> open(PeerOptions options, const Invite& invite);
   ~Door();
 
   // meet() with a pre-made invite (door_meeting.cpp).
@@ -90,7 +91,8 @@ class Peer::Door {
   std::uint64_t newest_step() const { return newest_step_; }
   NoticeBoard& notices() { return notices_; }
   const PeerId& id() const { return identity_.id(); }
-  const RunId& run_id() const { return run_; }
+  const RunId& run_id() const { return access_.run; }
+  const Invite& access() const { return access_; }
   const RunPlan& plan() const { return plan_; }
   bool started_the_run() const { return started_the_run_; }
   // Held by whoever downloads the state: one at a time.
@@ -115,7 +117,7 @@ class Peer::Door {
     Value otherwise_;
   };
 
-  Door(Identity identity, RunId run, Bytes secret, BandwidthLimit limit);
+  Door(Identity identity, Invite access, BandwidthLimit limit);
 
   template <class T>
   static Task<> deliver(Reply<T> reply, Task<T> task) {
@@ -133,8 +135,7 @@ class Peer::Door {
 
   RealLoop loop_;
   Identity identity_;
-  RunId run_;
-  Bytes secret_;
+  Invite access_;  // without addresses
   Bandwidth bandwidth_;
   RunPlan plan_;
   bool started_the_run_ = false;

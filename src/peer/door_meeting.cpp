@@ -30,11 +30,11 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open_to_meet(const Invite& invit
   const std::string fallback = where_to_listen(options, &invite);
   for (const MeetingPort& port : ports) {
     options.listen = port.listen;
-    auto door = open(options, invite.run, invite.secret);
+    auto door = open(options, invite);
     if (door || (port.is_certain && door.error().code() != ErrorCode::address_in_use)) return door;
   }
   options.listen = fallback;
-  auto door = open(options, invite.run, invite.secret);
+  auto door = open(options, invite);
   if (door) (*door)->missed_meeting_port_ = !ports.empty();
   return door;
 }

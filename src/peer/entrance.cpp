@@ -40,9 +40,10 @@ Error nobody_there(const std::vector<Address>& addresses) {
                    "HOST:PORT with --advertise.");
 }
 
+// The run's name depends on the full secret, so a watch-only invite cannot check it.
 bool is_of_the_run(const RunPlan& plan, const Application& application) {
   const auto& invite = application.invite;
-  return !invite || name_of_run(plan, invite->secret) == invite->run;
+  return !invite || invite->watch_only || name_of_run(plan, invite->secret) == invite->run;
 }
 
 Error another_plan(const Contact& member) {

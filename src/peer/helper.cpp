@@ -62,6 +62,7 @@ struct Helper::Parts {
 
 Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite,
                                               const PeerOptions& options) try {
+  if (const auto allowed = check_full_access(invite); !allowed) return allowed.error();
   if (const auto usable = Identity::check_system(); !usable) return usable.error();
   auto parts = std::make_unique<Parts>(options.bandwidth);
   if (const auto listens = parts->listen_for(invite, options); !listens) return listens.error();

@@ -24,13 +24,20 @@ constexpr std::size_t most_asked_for_plan = 4;
 
 }  // namespace
 
-HelperPeer::Desk::Desk(Network& network, Protocol protocol, Answer answer)
-    : network_(network), protocol_(protocol), answer_(std::move(answer)) {
+HelperPeer::Desk::Desk(Network& network, Protocol protocol, Answer answer, Answer to_watchers)
+    : network_(network),
+      protocol_(protocol),
+      answer_(std::move(answer)),
+      to_watchers_(std::move(to_watchers)) {
   network_.serve(protocol_, *this);
 }
 
 Task<Bytes> HelperPeer::Desk::answer(Contact from, Bytes question) {
   return answer_(std::move(from), std::move(question));
+}
+
+Task<Bytes> HelperPeer::Desk::answer_watcher(PeerId from, Bytes question) {
+  return to_watchers_({from, {}}, std::move(question));
 }
 
 HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& credentials,
@@ -43,8 +50,10 @@ HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& cred
       forwarder_(network_),
       is_self_(options_.entrances.size(), false),
       failures_(options_.entrances.size()),
-      meeting_desk_(network_, Protocol::meeting, std::bind_front(&HelperPeer::check_in, this)),
-      plan_desk_(network_, Protocol::train, std::bind_front(&HelperPeer::pass_on_plan, this)),
+      meeting_desk_(network_, Protocol::meeting, std::bind_front(&HelperPeer::check_in, this),
+                    std::bind_front(&HelperPeer::check_in_watcher, this)),
+      plan_desk_(network_, Protocol::train, std::bind_front(&HelperPeer::pass_on_plan, this),
+                 std::bind_front(&HelperPeer::pass_on_plan, this)),
       tasks_(loop) {
   dial_back_.watch();
   for (std::size_t i = 0; i < options_.entrances.size(); ++i) tasks_.spawn(keep_linked(i));
@@ -79,10 +88,16 @@ Task<Bytes> HelperPeer::check_in(Contact from, Bytes question) {
   co_return encode(meeting_point_.check_in(from, *said, network_.loop().now()));
 }
 
+Task<Bytes> HelperPeer::check_in_watcher(Contact from, Bytes question) {
+  if (!decode_check_in(question)) co_return Bytes();
+  co_return encode(meeting_point_.check_in_watcher(from.id, network_.loop().now()));
+}
+
 // For a peer that can reach no trainer yet, or only watches.
 Task<Bytes> HelperPeer::pass_on_plan(Contact from, Bytes question) {
   const auto asked = decode_train_question(question);
   if (!asked || !std::holds_alternative<PlanQuestion>(*asked)) co_return Bytes();
+  question = encode(*asked);  // a watcher's own bytes must not reach a trainer on this link
   std::vector<Contact> trainers = network_.connected_peers();
   std::erase_if(trainers, [&](const Contact& peer) {
     return peer.id == from.id || network_.is_observer(peer.id);

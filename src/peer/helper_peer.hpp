@@ -12,6 +12,7 @@
 #include "directory/kademlia.hpp"
 #include "loop/task.hpp"
 #include "loop/task_group.hpp"
+#include "net/bandwidth_probe.hpp"
 #include "net/dial_back.hpp"
 #include "net/forwarder.hpp"
 #include "net/network.hpp"
@@ -47,12 +48,13 @@ class HelperPeer {
   class Desk final : public Service {
    public:
     using Answer = std::function<Task<Bytes>(Contact, Bytes)>;
-    Desk(Network& network, Protocol protocol, Answer answer);
+    Desk(Network& network, Protocol protocol, Answer answer, Answer to_watchers);
     Desk(const Desk&) = delete;
     Desk& operator=(const Desk&) = delete;
     ~Desk() override { network_.stop_serving(protocol_); }
 
     Task<Bytes> answer(Contact from, Bytes question) override;
+    Task<Bytes> answer_watcher(PeerId from, Bytes question) override;
     void hear(const PeerId& /*from*/, Bytes /*message*/) override {}
     void disconnected(const PeerId& /*peer*/, LinkEnd /*end*/) override {}
 
@@ -60,9 +62,11 @@ class HelperPeer {
     Network& network_;
     Protocol protocol_;
     Answer answer_;
+    Answer to_watchers_;
   };
 
   Task<Bytes> check_in(Contact from, Bytes question);
+  Task<Bytes> check_in_watcher(Contact from, Bytes question);
   Task<Bytes> pass_on_plan(Contact from, Bytes question);
   Task<> keep_linked(std::size_t entrance);
   Task<> enter_through(Contact peer);
@@ -73,6 +77,7 @@ class HelperPeer {
   DialBack dial_back_;
   KademliaDirectory directory_;
   Forwarder forwarder_;
+  BandwidthProbe probe_{network_};
   MeetingPoint meeting_point_;
   std::vector<bool> is_self_;          // for each entrance
   std::vector<std::string> failures_;  // of the latest dial of each entrance

@@ -5,6 +5,7 @@
 #include "base/address.hpp"
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "net/handshake.hpp"
 #include "peer/pasted_invite.hpp"
 #include "peer/premade_invite.hpp"
 
@@ -13,8 +14,13 @@ namespace {
 
 constexpr std::string_view prefix = "moshpit1:";
 constexpr std::string_view premade_prefix = "moshpit2:";  // its secret determines the run id
-constexpr std::size_t longest_address = 255;              // one byte tells its length
-constexpr std::size_t checksum_size = 4;  // against typing and half a copy, not against malice
+constexpr std::string_view watch_only_prefix = "moshpit3:";
+constexpr std::size_t longest_address = 255;  // one byte tells its length
+constexpr std::size_t checksum_size = 4;      // against typing and half a copy, not against malice
+
+// The first byte of a watch-only invite is the version of the invite that it was derived from.
+constexpr std::byte origin_plain{1};
+constexpr std::byte origin_premade{2};
 
 constexpr std::string_view alphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -66,12 +72,18 @@ class Reader {
   ByteView rest_;
 };
 
-std::optional<Invite> read_payload(ByteView payload, bool premade) {
+std::optional<Invite> read_payload(ByteView payload, std::string_view version) {
+  const bool premade = version == premade_prefix;
+  const bool watch_only = version == watch_only_prefix;
   Reader reader(payload);
+  const auto origin = reader.take(watch_only ? 1 : 0);
   const auto run = reader.take(premade ? 0 : 32);
   const auto secret = reader.take(Invite::secret_size);
-  if (!run || !secret) return std::nullopt;
+  if (!origin || !run || !secret) return std::nullopt;
   Invite invite;
+  invite.watch_only = watch_only;
+  invite.from_premade = watch_only && origin->front() == origin_premade;
+  if (watch_only && !invite.from_premade && origin->front() != origin_plain) return std::nullopt;
   std::copy(run->begin(), run->end(), invite.run.bytes.begin());
   invite.secret = to_bytes(*secret);
   if (premade) invite.run = premade_run_id(invite.secret);
@@ -88,14 +100,16 @@ std::optional<Invite> read_payload(ByteView payload, bool premade) {
 Error not_an_invite() {
   return Error(ErrorCode::invalid_argument,
                "The invite is incomplete or invalid: copy the whole string that begins with "
-               "'moshpit1:' or 'moshpit2:'. Any peer of the run can print it.");
+               "'moshpit1:', 'moshpit2:' or 'moshpit3:'. Any peer of the run can print it.");
 }
 
 }  // namespace
 
 std::string Invite::text() const {
-  const bool premade = run == premade_run_id(secret);
-  Bytes payload = premade ? Bytes() : to_bytes(run.bytes);
+  const bool premade = !watch_only && run == premade_run_id(secret);
+  Bytes payload;
+  if (watch_only) payload.push_back(from_premade ? origin_premade : origin_plain);
+  if (!premade) append(payload, run.bytes);
   append(payload, secret);
   std::size_t written = 0;
   for (const std::string& address : addresses) {
@@ -106,20 +120,38 @@ std::string Invite::text() const {
   }
   const Digest digest = sha256(payload);
   append(payload, checksum_of(digest));
-  return std::string(premade ? premade_prefix : prefix) + to_base64(payload);
+  const std::string_view full_prefix = premade ? premade_prefix : prefix;
+  return std::string(watch_only ? watch_only_prefix : full_prefix) + to_base64(payload);
+}
+
+Invite watch_only_invite(Invite invite) {
+  if (invite.watch_only) return invite;
+  invite.watch_only = true;
+  invite.from_premade = invite.run == premade_run_id(invite.secret);
+  invite.secret = watch_secret_of(invite.secret);
+  return invite;
+}
+
+Result<void> check_full_access(const Invite& invite) {
+  if (!invite.watch_only) return {};
+  return Error(ErrorCode::invalid_argument,
+               "This invite is watch-only: it works with 'moshpit status', 'watch' and 'doctor', "
+               "but cannot train, help or download the model. Ask for the run's full invite.");
 }
 
 namespace {
 
 Result<Invite> parse_exactly(std::string_view text) {
-  const bool premade = text.starts_with(premade_prefix);
-  if (!premade && !text.starts_with(prefix)) return not_an_invite();
+  const std::string_view version = text.substr(0, prefix.size());
+  if (version != prefix && version != premade_prefix && version != watch_only_prefix) {
+    return not_an_invite();
+  }
   const auto bytes = from_base64(text.substr(prefix.size()));
   if (!bytes || bytes->size() < checksum_size) return not_an_invite();
   const ByteView payload = ByteView(*bytes).first(bytes->size() - checksum_size);
   const Digest digest = sha256(payload);
   const bool intact = std::ranges::equal(checksum_of(digest), ByteView(*bytes).last(checksum_size));
-  auto invite = intact ? read_payload(payload, premade) : std::nullopt;
+  auto invite = intact ? read_payload(payload, version) : std::nullopt;
   if (!invite) return not_an_invite();
   return *std::move(invite);
 }

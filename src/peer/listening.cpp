@@ -50,6 +50,7 @@ std::string where_to_listen(const PeerOptions& options, const Invite* joins) {
 }
 
 std::vector<MeetingPort> meeting_ports(const PeerOptions& options, const Invite& invite) {
+  if (invite.watch_only) return {};
   if (options.outbound_only || names_a_port(options.listen) || names_a_port(options.advertise)) {
     return {};
   }

@@ -26,6 +26,10 @@ class MeetingPoint {
   static constexpr Duration forgotten_after = std::chrono::seconds(8);
 
   CheckInAnswer check_in(const Contact& from, const CheckIn& said, Time now);
+  // With a watch-only invite: whatever it claims, it only waits for the run.
+  CheckInAnswer check_in_watcher(const PeerId& from, Time now) {
+    return check_in({from, {}}, {.role = VisitorRole::joiner}, now);
+  }
 
  private:
   struct Visitor {

@@ -44,8 +44,23 @@ std::string describe(const RoundReport& report) {
 
 void NoticeBoard::round_ended(const RoundReport& report, const WeightedVector&) {
   const std::lock_guard lock(mutex_);
-  notices_.push_back({describe(report), report});
-  chunks_ += report.chunks.size();
+  add({describe(report), report});
+}
+
+void NoticeBoard::post(const PartitionNews& news) {
+  const std::lock_guard lock(mutex_);
+  about_partition_ = describe(news);
+  add({about_partition_, {}, news.healed ? NoticeKind::healed : NoticeKind::partition, news.peers});
+}
+
+std::string NoticeBoard::about_partition() const {
+  const std::lock_guard lock(mutex_);
+  return about_partition_;
+}
+
+void NoticeBoard::add(Notice notice) {
+  chunks_ += notice.report.chunks.size();
+  notices_.push_back(std::move(notice));
   while (notices_.size() > notices_kept || (chunks_ > chunks_kept && notices_.size() > 1)) {
     drop_first();
   }

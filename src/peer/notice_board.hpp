@@ -1,4 +1,4 @@
-// NoticeBoard: the rounds that ended, as notices for whoever polls. Bounded: what nobody fetches is
+// NoticeBoard: rounds and partitions, as notices for whoever polls. Bounded: what nobody fetches is
 // dropped and counted. Written by the loop, read by any thread.
 #pragma once
 
@@ -9,6 +9,7 @@
 
 #include "average/averager.hpp"
 #include "moshpit/peer.hpp"
+#include "peer/partition_detector.hpp"
 
 namespace moshpit {
 
@@ -21,16 +22,21 @@ class NoticeBoard final : public RoundObserver {
   void round_begins(RoundTime, const WeightedVector&) override {}
   void round_ended(const RoundReport& report, const WeightedVector&) override;
 
+  void post(const PartitionNews& news);
+
   std::vector<Notice> take();
+  std::string about_partition() const;  // the latest sentence, also after take()
   std::uint64_t dropped() const;
 
  private:
   mutable std::mutex mutex_;
+  void add(Notice notice);
   void drop_first();
 
   std::deque<Notice> notices_;
   std::size_t chunks_ = 0;  // in their reports
   std::uint64_t dropped_ = 0;
+  std::string about_partition_;
 };
 
 }  // namespace moshpit

@@ -55,6 +55,14 @@ Result<std::optional<Address>> advertised_address(const PeerOptions& options,
   return std::optional<Address>(address);
 }
 
+std::optional<Error> fit_to_invite(PeerOptions& options, const Invite& invite) {
+  if (!invite.watch_only) return std::nullopt;
+  if (!options.observer) return check_full_access(invite).error();
+  options.outbound_only = true;
+  options.advertise.clear();
+  return std::nullopt;
+}
+
 std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options) {
   if (!options.place || *options.place < plan.grid.places()) return std::nullopt;
   return Error(ErrorCode::invalid_argument, "Place " + std::to_string(*options.place) +

@@ -16,6 +16,9 @@ Result<std::optional<Address>> listening_address(const PeerOptions& options);
 Result<std::optional<Address>> advertised_address(const PeerOptions& options,
                                                   const std::optional<Address>& listen);
 
+// A watch-only invite admits only an observer, which is then made outbound-only.
+std::optional<Error> fit_to_invite(PeerOptions& options, const Invite& invite);
+
 // These two apply to the peer that starts a run.
 std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options);
 std::optional<Error> check_entrance(const PeerOptions& options);

@@ -14,6 +14,7 @@
 #include "loop/task.hpp"
 #include "loop/task_group.hpp"
 #include "moshpit/peer.hpp"
+#include "net/bandwidth_probe.hpp"
 #include "net/dial_back.hpp"
 #include "net/network.hpp"
 #include "net/tunnels.hpp"
@@ -101,6 +102,7 @@ class Participant {
   Network network_;
   Tunnels tunnels_;
   DialBack dial_back_;
+  BandwidthProbe probe_{network_};
   KademliaDirectory directory_;
   Donor donor_;
   std::optional<CatchUp> catch_up_;  // the last or present one

@@ -114,7 +114,7 @@ Result<Peer> Peer::start_run(RunPlan plan, PeerOptions options, std::uint64_t st
   fill_unpredictably(secret);
   const RunId run = name_of_run(plan, secret);
   options.listen = where_to_listen(options, nullptr);
-  auto door = Door::open(options, run, std::move(secret));
+  auto door = Door::open(options, Invite{run, std::move(secret), {}});
   if (!door) return door.error();
   (*door)->call([&](Participant& participant) {
     participant.found(std::move(plan), options.place, steps_begun, options.observer);
@@ -133,7 +133,7 @@ Result<Peer> Peer::join_run(const Invite& invite, std::string model, std::uint64
   auto addresses = parse_addresses(invite.addresses);
   if (!addresses) return addresses.error();
   options.listen = where_to_listen(options, &invite);
-  auto door = Door::open(options, invite.run, invite.secret);
+  auto door = Door::open(options, invite);
   if (!door) return door.error();
   Application application{.addresses = *std::move(addresses),
                           .model = std::move(model),
@@ -164,7 +164,8 @@ std::vector<Notice> Peer::poll_notices() { return door_->notices().take(); }
 std::uint64_t Peer::notices_dropped() const { return door_->notices().dropped(); }
 
 StepHandle Peer::average(StepRequest request) {
-  auto problem = check_request(plan(), request);
+  const auto allowed = check_full_access(door_->access());
+  auto problem = allowed ? check_request(plan(), request) : allowed.error();
   return problem ? StepPromise::refused(*std::move(problem)) : door_->average(std::move(request));
 }
 
@@ -183,6 +184,7 @@ Result<void> Peer::offer_state(RunState state, Offering offering) {
 }
 
 Result<RunState> Peer::download_state(Duration patience, Values own) {
+  if (const auto allowed = check_full_access(door_->access()); !allowed) return allowed.error();
   std::optional<OwnState> known;
   if (!own.empty()) {
     if (auto problem = check_length(plan(), own.size())) return *std::move(problem);

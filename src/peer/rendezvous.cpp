@@ -68,6 +68,11 @@ Task<Bytes> Rendezvous::answer(Contact from, Bytes question) {
   co_return encode(meeting_point_.check_in(from, *said, network_.loop().now()));
 }
 
+Task<Bytes> Rendezvous::answer_watcher(PeerId from, Bytes question) {
+  if (!decode_check_in(question)) co_return Bytes();
+  co_return encode(meeting_point_.check_in_watcher(from, network_.loop().now()));
+}
+
 Task<> Rendezvous::seek() {
   if (own_.role == VisitorRole::candidate) tasks_.spawn(test_reachability());
   while (!status_.outcome) {

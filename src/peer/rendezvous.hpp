@@ -51,6 +51,7 @@ class Rendezvous final : public Service {
   Task<Status> await_status(Time deadline);
 
   Task<Bytes> answer(Contact from, Bytes question) override;
+  Task<Bytes> answer_watcher(PeerId from, Bytes question) override;
   void hear(const PeerId& /*from*/, Bytes /*message*/) override {}
   void disconnected(const PeerId& /*peer*/, LinkEnd /*end*/) override {}
 

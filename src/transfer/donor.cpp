@@ -149,6 +149,12 @@ Task<Bytes> Donor::answer(Contact from, Bytes question) {
   co_return std::move(bytes);
 }
 
+Task<Bytes> Donor::answer_watcher(PeerId /*from*/, Bytes question) {
+  const auto asked = decode_train_question(question);
+  const bool wants_plan = asked && std::holds_alternative<PlanQuestion>(*asked);
+  co_return wants_plan&& plan_ ? encode(plan_()) : Bytes();
+}
+
 // One place in the queue of pieces, as long as it is needed.
 class Donor::Place {
  public:

@@ -55,6 +55,7 @@ class Donor final : public Service {
   std::size_t states() const { return states_.size(); }
 
   Task<Bytes> answer(Contact from, Bytes question) override;
+  Task<Bytes> answer_watcher(PeerId from, Bytes question) override;  // only with the plan
   void hear(const PeerId&, Bytes) override {}
   void disconnected(const PeerId&, LinkEnd) override {}
 

@@ -1,5 +1,7 @@
 #include "wire/net_messages.hpp"
 
+#include <utility>
+
 #include "net.pb.h"
 #include "wire/common.hpp"
 
@@ -23,6 +25,7 @@ std::optional<Opening> read(const wire::Hello& message) {
   auto sender = contact_from_wire(message.sender());
   if (!run || !sender || message.proof().size() != hello.proof.size()) return std::nullopt;
   hello.run = *run;
+  hello.watch_only = message.watch_only();
   std::memcpy(hello.proof.data(), message.proof().data(), hello.proof.size());
   hello.sender = *std::move(sender);
   hello.outbound_only = message.outbound_only();
@@ -47,6 +50,7 @@ Bytes encode(const Hello& hello) {
   wire::Hello& message = *opening.mutable_hello();
   message.set_version(hello.version);
   message.set_run(to_wire(hello.run));
+  message.set_watch_only(hello.watch_only);
   message.set_proof(std::string(as_text(hello.proof)));
   to_wire(hello.sender, *message.mutable_sender());
   message.set_outbound_only(hello.outbound_only);
@@ -77,6 +81,7 @@ Bytes encode(const DialBackQuestion& question) {
   to_wire(question.addresses, *message.mutable_addresses());
   message.set_milliseconds(
       static_cast<std::uint32_t>(question.patience / std::chrono::milliseconds(1)));
+  message.set_port(question.port);
   return serialise(message);
 }
 
@@ -85,6 +90,7 @@ Bytes encode(const DialBackAnswer& answer) {
   message.set_outcome(answer.reached ? wire::DialBackAnswer::REACHED
                                      : wire::DialBackAnswer::NOT_REACHED);
   for (const Contact& neighbour : answer.neighbours) to_wire(neighbour, *message.add_neighbours());
+  if (answer.reached_at) message.set_reached_at(answer.reached_at->text());
   return serialise(message);
 }
 
@@ -101,8 +107,9 @@ std::optional<DialBackQuestion> decode_dial_back_question(ByteView bytes) {
   wire::DialBackQuestion message;
   if (!parse(message, bytes) || message.milliseconds() > longest_patience_ms) return std::nullopt;
   auto addresses = addresses_from_wire(message.addresses());
-  if (!addresses) return std::nullopt;
-  return DialBackQuestion{*std::move(addresses), std::chrono::milliseconds(message.milliseconds())};
+  if (!addresses || !std::in_range<std::uint16_t>(message.port())) return std::nullopt;
+  return DialBackQuestion{*std::move(addresses), std::chrono::milliseconds(message.milliseconds()),
+                          static_cast<std::uint16_t>(message.port())};
 }
 
 std::optional<DialBackAnswer> decode_dial_back_answer(ByteView bytes) {
@@ -112,6 +119,11 @@ std::optional<DialBackAnswer> decode_dial_back_answer(ByteView bytes) {
   if (!reached && message.outcome() != wire::DialBackAnswer::NOT_REACHED) return std::nullopt;
   if (message.neighbours_size() > static_cast<int>(neighbours_limit)) return std::nullopt;
   DialBackAnswer answer{reached};
+  if (!message.reached_at().empty()) {
+    auto address = Address::parse(message.reached_at());
+    if (!address || !reached) return std::nullopt;
+    answer.reached_at = *std::move(address);
+  }
   for (const wire::Contact& neighbour : message.neighbours()) {
     auto contact = contact_from_wire(neighbour);
     if (!contact) return std::nullopt;

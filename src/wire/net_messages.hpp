@@ -28,6 +28,7 @@ struct Hello {
   bool outbound_only = false;
   std::uint64_t incarnation = 0;
   std::uint64_t dial_number = 0;
+  bool watch_only = false;  // the proof is made with the watch secret
   bool observer = false;
   bool helper = false;
 };
@@ -53,7 +54,8 @@ struct Whereabouts {
 
 struct DialBackQuestion {
   std::vector<Address> addresses;
-  Duration patience{0};  // on the wire in milliseconds
+  Duration patience{0};    // on the wire in milliseconds
+  std::uint16_t port = 0;  // to try at the host from which the asker's link comes; 0: none
 };
 
 // Whoever is told of them may dial them all: four times as many addresses as a Hello names.
@@ -63,6 +65,7 @@ struct DialBackAnswer {
   bool reached = false;
   // Behind the asker's router, as it seems, and not reached either; at most neighbours_limit.
   std::vector<Contact> neighbours{};
+  std::optional<Address> reached_at{};
 };
 
 using Opening = std::variant<Hello, Refusal>;
