@@ -1,7 +1,7 @@
 # The program `moshpit`.
 find_package(CLI11 REQUIRED GLOBAL)
 find_package(nlohmann_json REQUIRED GLOBAL)
-moshpit_sources(sources tests commands options training system demo web)
+moshpit_sources(sources tests commands options training system demo doctor web)
 list(FILTER sources EXCLUDE REGEX "/(without_torch|torch_learners)\\.cpp$")
 # The files of the live page are compiled into the program.
 foreach(file index.html:text/html style.css:text/css icon.svg:image/svg+xml page.js:text/javascript words.js:text/javascript svg.js:text/javascript

@@ -22,6 +22,7 @@ int main(int argc, char** argv) {
       "  moshpit invite new HOST:PORT        make an invite first, to start all machines alike\n"
       "  moshpit status INVITE               list the peers and their progress\n"
       "  moshpit watch INVITE                follow the run in a browser\n"
+      "  moshpit doctor INVITE               find out why this machine cannot connect\n"
       "Run 'moshpit COMMAND --help' for the options of a command.");
   program.name("moshpit");
   moshpit::Layers layers;
@@ -33,6 +34,7 @@ int main(int argc, char** argv) {
   moshpit::declare_helper(program, exit_code);
   moshpit::declare_status(program, exit_code);
   moshpit::declare_watch(program, exit_code);
+  moshpit::declare_doctor(program, exit_code);
   moshpit::declare_export(program, exit_code);
   moshpit::declare_id(program, exit_code);
   moshpit::declare_config(program, layers, exit_code);

@@ -14,6 +14,7 @@ void declare_helper(CLI::App& program, int& exit_code);
 void declare_demo(CLI::App& program, int& exit_code);
 void declare_status(CLI::App& program, int& exit_code);
 void declare_watch(CLI::App& program, int& exit_code);
+void declare_doctor(CLI::App& program, int& exit_code);
 void declare_export(CLI::App& program, int& exit_code);
 void declare_id(CLI::App& program, int& exit_code);
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "loop/waiting.hpp"
+#include "net/dial_failure.hpp"
 #include "net/keep_from_children.hpp"
 #include "net/tls_stream.hpp"
 
@@ -30,7 +31,7 @@ Error unreachable(const Address& address, const std::string& why) {
 Error blame(const Address& address, const Error& error) {
   if (error.code() == ErrorCode::unreachable) return unreachable(address, error.message());
   return Error(error.code(),
-               "Rejected the connection to " + address.text() + ": " + error.message() + ".");
+               std::string(tls_is_rejected) + address.text() + ": " + error.message() + ".");
 }
 
 // Empty if the name is unknown.
@@ -105,7 +106,7 @@ Task<Result<void>> connect(Loop& loop, tcp::socket& socket, tcp::endpoint endpoi
   Waiting<std::error_code> connected(loop, deadline);
   socket.async_connect(endpoint, Fulfilment(connected));
   const auto problem = co_await connected;
-  if (!problem) co_return Error(ErrorCode::unreachable, "the connection timed out");
+  if (!problem) co_return Error(ErrorCode::unreachable, std::string(connecting_timed_out));
   if (*problem) co_return Error(ErrorCode::unreachable, problem->message());
   co_return Result<void>();
 }
@@ -134,7 +135,7 @@ Task<Dialled> dial_address(Loop& loop, asio::io_context& context, LinkTerms term
   const Time asked = loop.now();
   const auto endpoints = co_await resolve(loop, address);
   deadline += loop.now() - asked;
-  Dialled outcome = unreachable(address, "the host name cannot be resolved (DNS)");
+  Dialled outcome = unreachable(address, std::string(name_is_unknown));
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     TlsSession session(terms.tls, TlsRole::dialler, expected);
     const tcp::endpoint endpoint = endpoints[i];

@@ -12,6 +12,7 @@
 
 #include "base/assert.hpp"
 #include "loop/waiting.hpp"
+#include "net/dial_failure.hpp"
 
 namespace moshpit {
 namespace {
@@ -73,8 +74,7 @@ Task<Result<void>> TlsStream::shake_hands(Time deadline) {
 Result<void> TlsStream::outcome() const {
   if (session_.state() == TlsSession::State::open) return {};
   if (session_.state() == TlsSession::State::failed) return session_.failure();
-  return Error(ErrorCode::unreachable,
-               "it accepted the connection but did not answer the handshake");
+  return Error(ErrorCode::unreachable, std::string(handshake_is_unanswered));
 }
 
 Task<bool> TlsStream::readable(std::optional<Time> deadline) {

@@ -68,10 +68,14 @@ std::uint64_t machine_memory(const std::string& root) {
   return std::min(memory, limit_of_control_group(root)) + bytes_in_meminfo(root, "SwapTotal:");
 }
 
+std::uint64_t least_memory_bytes(const RunPlan& plan, std::uint64_t parameters) {
+  return sizeof(float) * least_memory(plan, parameters);
+}
+
 std::optional<Error> check_memory(const RunPlan& plan, std::uint64_t parameters,
                                   std::uint64_t memory) {
   constexpr double gigabyte = 1e9;
-  const std::uint64_t needed = sizeof(float) * least_memory(plan, parameters);
+  const std::uint64_t needed = least_memory_bytes(plan, parameters);
   if (memory == 0 || needed <= memory) return std::nullopt;
   return Error(ErrorCode::incompatible,
                fmt::format("Training {} parameters in this run needs at least {:.1f} GB of main "

@@ -14,6 +14,9 @@ namespace moshpit {
 // container or a job has a limit. 0 if the system does not tell. `root` holds proc/ and sys/.
 std::uint64_t machine_memory(const std::string& root = "");
 
+// In bytes: what every Trainer of the run allocates.
+std::uint64_t least_memory_bytes(const RunPlan& plan, std::uint64_t parameters);
+
 // It counts only what every Trainer allocates, so it never refuses a run that could work.
 std::optional<Error> check_memory(const RunPlan& plan, std::uint64_t parameters,
                                   std::uint64_t memory);
