@@ -6,6 +6,7 @@
 #include "moshpit/codec.hpp"
 #include "moshpit/download.hpp"
 #include "moshpit/grid.hpp"
+#include "moshpit/health.hpp"
 #include "moshpit/ids.hpp"
 #include "moshpit/invite.hpp"
 #include "moshpit/meeting.hpp"

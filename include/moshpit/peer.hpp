@@ -19,6 +19,7 @@
 #include "moshpit/bandwidth_limit.hpp"
 #include "moshpit/download.hpp"
 #include "moshpit/grid.hpp"
+#include "moshpit/health.hpp"
 #include "moshpit/ids.hpp"
 #include "moshpit/invite.hpp"
 #include "moshpit/report.hpp"
@@ -50,6 +51,9 @@ struct PeerOptions {
   // For measuring only: identities are proven, and then nothing is encrypted. A peer with it and a
   // peer without it refuse one another.
   bool plaintext = false;
+  // What the page and `moshpit status` call this machine: at most peer_name_limit bytes of UTF-8,
+  // without control characters. Empty: the host name.
+  std::string name{};
 };
 
 // What a peer knows at one moment.
@@ -88,6 +92,7 @@ struct MemberStatus {
   std::uint64_t state_step = 0;
   std::uint64_t state_digest = 0;
   std::uint64_t data_digest = 0;  // see Peer::publish_data_digest(); 0: it has published none
+  PeerHealth health{};
 };
 
 // How far the peers of a collective run are with the batch that they make together. In a large run
@@ -272,6 +277,9 @@ class Peer {
   // Adds a hash of this peer's first batches to what it publishes. Peers with equal hashes train on
   // the same data in the same order, and gain nothing from each other.
   void publish_data_digest(std::uint64_t digest);
+  // Tells the others that this peer has just saved a checkpoint of that step, for its age on the
+  // page. Trainer::save_checkpoint() does so itself.
+  void publish_checkpoint(std::uint64_t step);
 
   // Of a collective run: the samples that this peer has worked on since it last handed any over,
   // and its speed. The others hear of it within seconds.
@@ -287,6 +295,8 @@ class Peer {
   // Everybody who published progress lately and has not left, this peer included. Blocks for one
   // look-up in the directory.
   std::vector<MemberStatus> members() const;
+  // The same for the run's helpers, which members() leaves out.
+  std::vector<MemberStatus> helpers() const;
 
   // The rounds and partitions since the last call, oldest first. At most 1,024 are kept;
   // notices_dropped() counts the others.

@@ -78,6 +78,8 @@ struct MemberTraffic {
   std::uint64_t bytes_sent = 0;  // payload and chunk headers
   std::uint64_t bytes_received = 0;
   double goodput = 0;  // bytes a second that came from it until its last frame; 0: nothing came
+  // The time spent on those chunks of this peer's slice for which its part came last.
+  Duration waited{0};
 };
 
 struct RoundReport {

@@ -1,5 +1,6 @@
 #include "net/own_host.hpp"
 
+#include <array>
 #include <memory>
 #include <netdb.h>
 #include <sys/socket.h>
@@ -22,6 +23,12 @@ bool is_own_host(const std::string& host) {
     if (is_bound) return true;
   }
   return false;
+}
+
+std::string host_name() {
+  std::array<char, 256> name{};  // the longest that POSIX allows, and its terminator
+  ::gethostname(name.data(), name.size() - 1);
+  return name.data();
 }
 
 }  // namespace moshpit

@@ -9,4 +9,7 @@ namespace moshpit {
 // a name is resolved.
 bool is_own_host(const std::string& host);
 
+// Empty if the system tells none.
+std::string host_name();
+
 }  // namespace moshpit

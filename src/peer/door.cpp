@@ -9,6 +9,7 @@
 
 #include "base/spill_file.hpp"
 #include "moshpit/typed_path.hpp"
+#include "net/own_host.hpp"
 #include "peer/option_checks.hpp"
 #include "peer/partition_reports.hpp"
 #include "peer/step_polling.hpp"
@@ -57,6 +58,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
                  "PeerOptions::bandwidth is in bytes per second and must be at least " +
                      std::to_string(BandwidthLimit::least) + ", or 0 for no limit.");
   }
+  if (auto problem = check_name(options.name)) return *std::move(problem);
   auto identity = open_identity(options.identity);
   if (!identity) return identity.error();
   auto listen = listening_address(options);
@@ -75,6 +77,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
   Membership membership{invite.run, invite.secret, options.outbound_only, options.observer};
   membership.watch_only = invite.watch_only;
   door->participant_.emplace(loop, *door->transport_, door->identity_, std::move(membership));
+  door->participant_->set_name(options.name.empty() ? host_name() : options.name);
   door->tasks_.emplace(loop);
   door->thread_ = std::thread([&real = door->loop_] { real.run(); });
   return door;

@@ -11,6 +11,7 @@
 #include "loop/real_loop.hpp"
 #include "moshpit/meeting.hpp"
 #include "net/identity.hpp"
+#include "net/own_host.hpp"
 #include "net/tcp_transport.hpp"
 #include "peer/listening.hpp"
 #include "peer/option_checks.hpp"
@@ -67,6 +68,7 @@ Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite,
   auto parts = std::make_unique<Parts>(options.bandwidth);
   if (const auto listens = parts->listen_for(invite, options); !listens) return listens.error();
   HelperPeer::Options chosen{invite.run, invite.secret, {}};
+  chosen.name = options.name.empty() ? host_name() : options.name;
   for (const std::string& text : invite.addresses) {
     const auto address = Address::parse(text);
     if (!address) return address.error();

@@ -13,7 +13,7 @@ namespace moshpit {
 
 class Helper {
  public:
-  // Uses `listen`, `advertise` and `bandwidth` of the options. Without them, it takes the port of
+  // Uses `name`, `listen`, `advertise` and `bandwidth` of the options. Without them, it takes the port of
   // a meeting point. Errors: invalid_argument, address_in_use, io.
   static Result<std::unique_ptr<Helper>> start(const Invite& invite, const PeerOptions& options);
   Helper(const Helper&) = delete;

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "peer/helper_contacts.hpp"
+#include "peer/network_health.hpp"
 #include "wire/meeting_messages.hpp"
 #include "wire/train_messages.hpp"
 
@@ -57,6 +58,7 @@ HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& cred
       tasks_(loop) {
   dial_back_.watch();
   for (std::size_t i = 0; i < options_.entrances.size(); ++i) tasks_.spawn(keep_linked(i));
+  tasks_.spawn(publish_as_helper(network_, directory_, options_.run, options_.name));
 }
 
 HelperStatus HelperPeer::status() const {

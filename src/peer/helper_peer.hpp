@@ -36,6 +36,7 @@ class HelperPeer {
     std::vector<Address> entrances;  // the invite's addresses
     // Called when this peer turns out to be the one at such an address.
     std::function<void(const Address&)> is_reached_at{};
+    std::string name{};  // for the page
   };
 
   HelperPeer(Loop& loop, Transport& transport, const Credentials& credentials, Options options);

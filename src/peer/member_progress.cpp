@@ -6,6 +6,7 @@
 
 #include "loop/task_group.hpp"
 #include "net/reachable.hpp"
+#include "peer/network_health.hpp"
 
 namespace moshpit {
 namespace {
@@ -26,16 +27,44 @@ constexpr double much_of_a_batch = 0.125;
 // Who lost its last link without a farewell believes for so long that the others are still there.
 constexpr Duration line_is_awaited = 60s;
 
+// A shorter wait is over before anybody reads about it.
+constexpr Duration worth_explaining = 1s;
+// A peer that waits has no other news, and that is when an operator looks.
+constexpr Duration told_while_waiting = 2s;
+
+MemberStatus status_of(const Standing& standing) {
+  const Progress& progress = standing.progress;
+  MemberStatus status{standing.member.id, progress.step,       progress.local_steps,
+                      progress.loss,      progress.place,      {},
+                      progress.lost,      progress.state_step, progress.state_digest};
+  status.data_digest = progress.data_digest;
+  status.health = progress.health;
+  for (const Address& address : standing.member.addresses) {
+    status.addresses.push_back(address.text());
+  }
+  return status;
+}
+
+std::vector<MemberStatus> those_present(const std::vector<Standing>& standings) {
+  std::vector<MemberStatus> present;
+  for (const Standing& standing : standings) {
+    if (!standing.progress.left) present.push_back(status_of(standing));
+  }
+  return present;
+}
+
 }  // namespace
 
 MemberProgress::MemberProgress(Network& network, Directory& directory, const RunId& run,
-                               const RunPlan& plan, Averager& averager)
+                               const RunPlan& plan, Averager& averager, std::string name)
     : network_(network),
       directory_(directory),
+      run_(run),
       plan_(plan),
       averager_(averager),
       standings_(network.loop(), directory, run),
-      news_(network.loop()) {
+      news_(network.loop()),
+      name_(std::move(name)) {
   if (plan.mode == TrainingMode::collective) board_.emplace(plan.target_batch, network.id());
 }
 
@@ -61,7 +90,9 @@ void MemberProgress::hand_over() {
   if (board_) board_->begin(network_.loop().now());
 }
 
-void MemberProgress::step_ended(const StepReport& report) {
+void MemberProgress::step_ended(const StepOutcome& outcome) {
+  log_.step_ended(outcome, averager_.anybody_there());
+  const StepReport& report = outcome.report;
   auto& all = progress_.lost;
   for (const RoundReport& round : report.rounds) {
     for (const LostPeer& lost : round.lost) all.push_back({lost.peer, report.step, lost.reason});
@@ -69,6 +100,29 @@ void MemberProgress::step_ended(const StepReport& report) {
   if (all.size() > Progress::most_lost) {
     all.erase(all.begin(), all.end() - Progress::most_lost);
   }
+}
+
+void MemberProgress::note_checkpoint(std::uint64_t step) {
+  log_.checkpoint_saved(step, network_.loop().now());
+  if (published_ && !board_) news_.set();
+}
+
+void MemberProgress::turn_to(Activity activity, std::function<std::string()> explain) {
+  activity_ = activity;
+  activity_began_ = network_.loop().now();
+  explain_ = std::move(explain);
+  if (published_ && !board_) news_.set();
+}
+
+PeerHealth MemberProgress::health() const {
+  const Time now = network_.loop().now();
+  PeerHealth health = log_.health(now);
+  health.name = name_;
+  health.activity = activity_;
+  if (activity_ != Activity::training) health.activity_time = now - activity_began_;
+  if (explain_ && health.activity_time >= worth_explaining) health.waiting_for = explain_();
+  add_network_health(network_, health);
+  return health;
 }
 
 // Whether it falls to this peer to see how far the others are.
@@ -84,12 +138,18 @@ Task<> MemberProgress::follow() {
     if (published_) co_await tell();
     if (board_) co_await watch_the_batch();
     const double peers = averager_.peers_there();
-    const Duration quiet = board_ ? pause_in_step() : Standings::lives(peers) / 2;
+    const Duration quiet = pause_without_news();
     const Duration busy = board_ ? pause_between_glances() : Standings::told_every(peers);
     const Time again = network_.loop().now() + quiet;
     co_await network_.loop().sleep_for(busy);
     co_await news_.wait_until(again);
   }
+}
+
+Duration MemberProgress::pause_without_news() {
+  if (board_) return pause_in_step();
+  if (activity_ != Activity::training) return told_while_waiting;
+  return Standings::lives(averager_.peers_there()) / 2;
 }
 
 // Whoever does not look hears from those who do when the step begins.
@@ -149,6 +209,7 @@ Task<> MemberProgress::tell() {
   // The work that a peer of a collective run tells of belongs to the step at which it was noted.
   if (!board_) progress_.step = std::max(progress_.step, averager_.steps_begun());
   progress_.place = averager_.place();
+  progress_.health = health();
   const Duration lives = Standings::lives(averager_.peers_there());
   return standings_.tell(network_.id(), progress_, places(), lives);
 }
@@ -161,8 +222,15 @@ Task<> MemberProgress::say_farewell(Time deadline) {
   co_await farewell.join_until(deadline);
 }
 
-// The first who sees that all are there goes on, and the others hear of it.
 Task<bool> MemberProgress::meet(std::uint64_t step, Time deadline) {
+  turn_to(Activity::finishing);
+  const bool all_came = co_await await_all_at(step, deadline);
+  turn_to(Activity::training);
+  co_return all_came;
+}
+
+// The first who sees that all are there goes on, and the others hear of it.
+Task<bool> MemberProgress::await_all_at(std::uint64_t step, Time deadline) {
   progress_.step = step;
   averager_.call_to(step);
   Time tell_again = network_.loop().now();
@@ -235,20 +303,12 @@ bool MemberProgress::is_behind(const Standing& standing, std::uint64_t step) con
 
 Task<std::vector<MemberStatus>> MemberProgress::members() {
   const auto standings = co_await standings_.all(places());
-  std::vector<MemberStatus> members;
-  for (const Standing& standing : standings) {
-    const Progress& progress = standing.progress;
-    if (progress.left) continue;
-    MemberStatus status{standing.member.id, progress.step,       progress.local_steps,
-                        progress.loss,      progress.place,      {},
-                        progress.lost,      progress.state_step, progress.state_digest};
-    status.data_digest = progress.data_digest;
-    for (const Address& address : standing.member.addresses) {
-      status.addresses.push_back(address.text());
-    }
-    members.push_back(std::move(status));
-  }
-  co_return members;
+  co_return those_present(standings);
+}
+
+Task<std::vector<MemberStatus>> MemberProgress::helpers() {
+  const auto standings = co_await look_up_helpers(network_.loop(), directory_, run_);
+  co_return those_present(standings);
 }
 
 }  // namespace moshpit

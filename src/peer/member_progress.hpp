@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "average/averager.hpp"
@@ -13,6 +15,7 @@
 #include "loop/task.hpp"
 #include "moshpit/peer.hpp"
 #include "net/network.hpp"
+#include "peer/health_log.hpp"
 #include "peer/progress_board.hpp"
 #include "peer/standings.hpp"
 #include "wire/train_messages.hpp"
@@ -23,7 +26,7 @@ class MemberProgress {
  public:
   // All but the run outlive it.
   MemberProgress(Network& network, Directory& directory, const RunId& run, const RunPlan& plan,
-                 Averager& averager);
+                 Averager& averager, std::string name);
 
   // To be told by follow(), which takes the latest if this is called often.
   void publish(std::uint64_t local_steps, double loss);
@@ -36,13 +39,17 @@ class MemberProgress {
   RunProgress of_the_batch();
   // The work of all goes into a step now.
   void hand_over();
-  // The others hear of whom it lost.
-  void step_ended(const StepReport& report);
+  // The others hear of whom it lost, and how its rounds went.
+  void step_ended(const StepOutcome& outcome);
+  void note_checkpoint(std::uint64_t step);
+  // What this peer does from now on. `explain` gives the details whenever a record is made.
+  void turn_to(Activity activity, std::function<std::string()> explain = {});
 
   // Without end: goes on telling the others what was published, however long a batch lasts, and in
   // a collective run what work was noted, and hears of theirs.
   Task<> follow();
   Task<std::vector<MemberStatus>> members();
+  Task<std::vector<MemberStatus>> helpers();
 
   // Calls everybody to this step of the run's clock, and waits until all have come to it who
   // published progress and can be reached, or until somebody has gone on from it. False if the
@@ -54,6 +61,9 @@ class MemberProgress {
 
  private:
   Task<> tell();
+  PeerHealth health() const;
+  Duration pause_without_news();
+  Task<bool> await_all_at(std::uint64_t step, Time deadline);
   Duration pause_in_step();
   Duration pause_between_glances() const;
   bool looks();
@@ -69,6 +79,7 @@ class MemberProgress {
 
   Network& network_;
   Directory& directory_;
+  RunId run_;
   const RunPlan& plan_;
   Averager& averager_;
   Standings standings_;
@@ -77,6 +88,11 @@ class MemberProgress {
   bool published_ = false;
   Progress progress_;  // to be told
   Event news_;         // some of it has not been
+  std::string name_;
+  HealthLog log_;
+  Activity activity_ = Activity::training;
+  Time activity_began_{};
+  std::function<std::string()> explain_;
 };
 
 }  // namespace moshpit

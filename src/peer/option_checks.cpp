@@ -2,7 +2,9 @@
 
 #include <string>
 
+#include "base/plain_text.hpp"
 #include "base/typed_address.hpp"
+#include "base/typed_text.hpp"
 #include "net/listen_address.hpp"
 #include "peer/listening.hpp"
 
@@ -61,6 +63,14 @@ std::optional<Error> fit_to_invite(PeerOptions& options, const Invite& invite) {
   options.outbound_only = true;
   options.advertise.clear();
   return std::nullopt;
+}
+
+std::optional<Error> check_name(const std::string& name) {
+  if (plain_text(name, peer_name_limit) == name) return std::nullopt;
+  return Error(ErrorCode::invalid_argument,
+               "The machine name '" + printable(name) + "' cannot be shown: use at most " +
+                   std::to_string(peer_name_limit) +
+                   " bytes of UTF-8, without control characters such as line breaks.");
 }
 
 std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options) {

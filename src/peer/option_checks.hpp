@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "base/address.hpp"
 #include "moshpit/peer.hpp"
@@ -18,6 +19,8 @@ Result<std::optional<Address>> advertised_address(const PeerOptions& options,
 
 // A watch-only invite admits only an observer, which is then made outbound-only.
 std::optional<Error> fit_to_invite(PeerOptions& options, const Invite& invite);
+
+std::optional<Error> check_name(const std::string& name);
 
 // These two apply to the peer that starts a run.
 std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options);

@@ -61,7 +61,7 @@ void Participant::become_member(RunPlan plan) {
   options.change_codec = plan.codec;
   averager_.emplace(network_, directory_, std::move(options));
   plan_ = std::move(plan);
-  progress_.emplace(network_, directory_, run_, *plan_, *averager_);
+  progress_.emplace(network_, directory_, run_, *plan_, *averager_, name_);
   helper_contacts_.emplace(network_, tunnels_, directory_);
   donor_.offer_plan([this] {
     return PlanAnswer{*plan_, averager_->steps_over(), averager_->shapes()};
@@ -95,7 +95,10 @@ Task<> Participant::take_place(Time deadline) {
 // While steps go on without it, a newcomer that downloads stands nowhere: its group would wait.
 Task<Result<RunState>> Participant::download_state(Time deadline, OwnState* own) {
   const bool stood = averager_->newest_step() > 0 && averager_->give_up_place();
+  progress_->turn_to(Activity::downloading,
+                     [this] { return download_progress().value_or(DownloadProgress()).sentence; });
   auto state = co_await fetch_state(deadline, own);
+  progress_->turn_to(Activity::training);
   if (stood && averager_->is_without_place()) co_await take_place(deadline);
   co_return state;
 }
@@ -202,8 +205,10 @@ Task<StepOutcome> Participant::average_once(StepRequest request) {
   progress_->hand_over();
   Task<StepOutcome> step = request.submission ? average_reviewed(std::move(request))
                                               : averager_->step(std::move(request));
+  progress_->turn_to(Activity::averaging, [this] { return averager_->explain(); });
   auto outcome = co_await step;
-  progress_->step_ended(outcome.report);
+  progress_->turn_to(Activity::training);
+  progress_->step_ended(outcome);
   for (const RoundReport& round : outcome.report.rounds) {
     for (const PeerId& member : round.members) donor_.is_level(member);
   }

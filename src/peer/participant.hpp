@@ -34,6 +34,9 @@ class Participant {
   Participant(Loop& loop, Transport& transport, const Credentials& credentials,
               Membership membership);
 
+  // PeerOptions::name. Requires: not a member yet.
+  void set_name(std::string name) { name_ = std::move(name); }
+
   // Begins the run as its first member. An observer takes no place on the grid.
   void found(RunPlan plan, std::optional<std::uint64_t> place, std::uint64_t steps_begun = 0,
              bool observer = false);
@@ -63,12 +66,14 @@ class Participant {
   // How far the members are: as the functions of MemberProgress.
   void publish(std::uint64_t local_steps, double loss) { progress_->publish(local_steps, loss); }
   void note_data(std::uint64_t digest) { progress_->note_data(digest); }
+  void note_checkpoint(std::uint64_t step) { progress_->note_checkpoint(step); }
   void note_work(double samples, double samples_per_second) {
     progress_->note_work(samples, samples_per_second);
   }
   RunProgress run_progress() { return progress_->of_the_batch(); }
   Task<> follow_progress() { return progress_->follow(); }
   Task<std::vector<MemberStatus>> members() { return progress_->members(); }
+  Task<std::vector<MemberStatus>> helpers() { return progress_->helpers(); }
   Task<bool> meet(std::uint64_t step, Time deadline) { return progress_->meet(step, deadline); }
 
   // Goes once the others have read what this peer has sent them, at the deadline at the latest.
@@ -99,6 +104,7 @@ class Participant {
   DirectoryKey donors_key() const;
 
   RunId run_;
+  std::string name_;
   Network network_;
   Tunnels tunnels_;
   DialBack dial_back_;

@@ -204,6 +204,10 @@ void Peer::publish_data_digest(std::uint64_t digest) {
   door_->tell([=](Participant& participant) { participant.note_data(digest); });
 }
 
+void Peer::publish_checkpoint(std::uint64_t step) {
+  door_->tell([=](Participant& participant) { participant.note_checkpoint(step); });
+}
+
 void Peer::note_work(double samples, double samples_per_second) {
   door_->tell(
       [=](Participant& participant) { participant.note_work(samples, samples_per_second); });
@@ -226,6 +230,11 @@ bool Peer::meet(std::uint64_t step, Duration patience) {
 std::vector<MemberStatus> Peer::members() const {
   return door_->run(std::vector<MemberStatus>(),
                     [](Participant& participant, Time) { return participant.members(); });
+}
+
+std::vector<MemberStatus> Peer::helpers() const {
+  return door_->run(std::vector<MemberStatus>(),
+                    [](Participant& participant, Time) { return participant.helpers(); });
 }
 
 }  // namespace moshpit

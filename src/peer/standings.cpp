@@ -64,7 +64,7 @@ Task<std::vector<Standing>> Standings::read(SheetReader reader, std::uint64_t pl
 }
 
 DirectoryKey Standings::key(std::uint64_t sheet) const {
-  return DirectoryKey{Hasher().add(run_.bytes).add(as_bytes("members")).add(sheet).digest()};
+  return DirectoryKey{Hasher().add(run_.bytes).add(as_bytes(role_)).add(sheet).digest()};
 }
 
 }  // namespace moshpit

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "directory/sheets.hpp"
@@ -20,8 +21,9 @@ struct Standing {
 // `places` are those of the run's grid: they say under how many keys the records lie.
 class Standings {
  public:
-  Standings(Loop& loop, Directory& directory, RunId run)
-      : loop_(loop), directory_(directory), run_(run) {}
+  // `role`: a literal. Each one has keys of its own.
+  Standings(Loop& loop, Directory& directory, RunId run, std::string_view role = "members")
+      : loop_(loop), directory_(directory), run_(run), role_(role) {}
 
   // How often each of about so many tells how far it is, if it has news all the time. A few hold
   // what all tell, and keep links to some hundred: in a larger run each record costs a dial.
@@ -46,6 +48,7 @@ class Standings {
   Loop& loop_;
   Directory& directory_;
   RunId run_;
+  std::string_view role_;
   std::size_t seen_ = 0;
 };
 

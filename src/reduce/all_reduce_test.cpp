@@ -265,6 +265,16 @@ TEST(AllReduce, ALinkFourTimesSlowerThanGuessedStillMeetsTheDeadline) {
   EXPECT_GT(report.phases.transfer, report.phases.waiting);
 }
 
+TEST(AllReduce, TheWaitIsChargedToTheMemberWithTheSlowLink) {
+  RoundWorld group(1, 3, 500'000, {}, {}, {100e6, 100e6, 4e6});
+  group.introduce();
+  group.begin();
+  ASSERT_TRUE(group.finish(20s));
+  const RoundReport& report = *group.peers[0]->report;
+  EXPECT_GT(report.traffic[2].waited, report.reducing / 4);
+  EXPECT_LT(report.traffic[1].waited, report.traffic[2].waited / 4);
+}
+
 TEST(AllReduce, DeadlinesAdaptToALinkThatIsMuchSlower) {
   sim::NetworkModel slow;
   slow.bytes_per_second = 1e5;

@@ -172,7 +172,9 @@ void Reducer::take_contribution(std::size_t from, const ChunkView& chunk, Bytes 
   }
   count_buffered(from);
   if (exceeds_window(from)) return refuse(from, "sent more chunks than its send window allows");
-  if (complete(index)) issue(index);
+  if (!complete(index)) return;
+  ++counters_.completed;
+  issue(index);
 }
 
 void Reducer::take_result(std::size_t from, const ChunkView& chunk, Bytes frame) {

@@ -125,6 +125,7 @@ class Reducer {
     std::uint64_t late = 0;         // the chunk was settled without it (R5)
     std::uint64_t stale = 0;        // of another round
     std::uint64_t refused = 0;      // R7
+    std::uint64_t completed = 0;    // own chunks that a contribution completed
     std::size_t most_buffered = 0;  // contributions of one member that waited here at once
   };
   const Counters& counters() const { return counters_; }

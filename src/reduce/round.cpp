@@ -242,10 +242,12 @@ void Round::hear(const PeerId& from, Bytes frame) {
   if (reducer_.is_gone(*member) || !traffic_.has_heard(*member)) work_[*member]->set();
   const std::size_t bytes = frame.size();
   const bool counts = !reducer_.settled();
+  const std::uint64_t completed = reducer_.counters().completed;
   const Time before = network_.loop().this_instant();
   reducer_.receive(*member, std::move(frame), network_.loop().now());
   if (counts) clock_.summed(network_.loop().this_instant() - before);
   traffic_.came(*member, bytes, reducer_.counters().bytes_received);
+  if (reducer_.counters().completed > completed) traffic_.completed_by(*member);
   changed();
 }
 

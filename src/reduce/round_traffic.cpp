@@ -45,6 +45,12 @@ void RoundTraffic::came(std::size_t from, std::size_t bytes, std::uint64_t chunk
   measure_up();
 }
 
+void RoundTraffic::completed_by(std::size_t member) {
+  const Time now = network_.loop().now();
+  lines_[member].waited += now - last_completed_;
+  last_completed_ = now;
+}
+
 // What has arrived on all links together, or left this machine, where the links do not tell. All
 // are looked at in one moment: what has arrived on one since it was looked at last would seem to
 // have come at once.
@@ -72,7 +78,7 @@ std::vector<MemberTraffic> RoundTraffic::of_members() const {
     const double goodput = line.came > 0 && duration > Duration::zero()
                                ? static_cast<double>(line.came) / seconds(duration)
                                : 0;
-    all.push_back({line.sent, line.came, goodput});
+    all.push_back({line.sent, line.came, goodput, line.waited});
   }
   return all;
 }

@@ -26,6 +26,8 @@ class RoundTraffic {
   void drained(std::size_t to, std::size_t window);
   // `chunk_bytes_received`: from all members, since the round began.
   void came(std::size_t from, std::size_t bytes, std::uint64_t chunk_bytes_received);
+  // The member's frame was the last one that a chunk of this peer's slice waited for.
+  void completed_by(std::size_t member);
 
   std::uint64_t sent_to(std::size_t member) const { return lines_[member].sent; }
   bool has_heard(std::size_t member) const { return lines_[member].came > 0; }
@@ -45,6 +47,7 @@ class RoundTraffic {
     std::uint64_t arrived = 0;
     std::uint64_t came = 0;
     Time last_came{};
+    Duration waited{0};
   };
 
   Network& network_;
@@ -55,6 +58,7 @@ class RoundTraffic {
   PeakRate down_;
   std::uint64_t arrived_ = 0;  // over all of them
   Time measured_{};
+  Time last_completed_ = start_;
 };
 
 }  // namespace moshpit

@@ -74,6 +74,7 @@ class Trainer::Work {
   double passed();
   std::vector<std::string> take_warnings() { return training_.take_warnings(); }
   const Training& training() const { return training_; }
+  Peer& peer() const { return peer_; }
 
  private:
   Training::Run run() const;
@@ -465,7 +466,9 @@ Result<std::string> Trainer::save_checkpoint(
   CheckpointSource source = work_->checkpoint();
   add_missing_notes(source.head, notes);
   SystemFiles files;
-  return CheckpointFolder(files, folder).save(source, keep);
+  auto file = CheckpointFolder(files, folder).save(source, keep);
+  if (file) work_->peer().publish_checkpoint(source.head.step);
+  return file;
 }
 
 Trainer::Trainer(std::unique_ptr<Work> work) : work_(std::move(work)) {}

@@ -6,6 +6,7 @@
 
 #include "train.pb.h"
 #include "wire/common.hpp"
+#include "wire/health_messages.hpp"
 #include "wire/plan_check.hpp"
 #include "wire/shape_fields.hpp"
 
@@ -283,6 +284,7 @@ Bytes encode(const Progress& progress) {
   message.set_state_step(progress.state_step);
   message.set_state_digest(progress.state_digest);
   message.set_data_digest(progress.data_digest);
+  message.set_health(std::string(as_text(encode(progress.health))));
   for (const PastLoss& loss : progress.lost) {
     wire::PastLoss& lost = *message.add_lost();
     lost.set_peer(to_wire(loss.peer));
@@ -305,6 +307,8 @@ std::optional<Progress> decode_progress(ByteView bytes) {
   progress.state_step = message.state_step();
   progress.state_digest = message.state_digest();
   progress.data_digest = message.data_digest();
+  // Training does not depend on it.
+  progress.health = decode_health(as_bytes(message.health())).value_or(PeerHealth());
   if (static_cast<std::size_t>(message.lost_size()) > Progress::most_lost) return std::nullopt;
   for (const wire::PastLoss& one : message.lost()) {
     const auto loss = loss_from_wire(one);

@@ -84,6 +84,7 @@ struct Progress {
   std::uint64_t state_step = 0;  // as in MemberStatus
   std::uint64_t state_digest = 0;
   std::uint64_t data_digest = 0;
+  PeerHealth health{};
 };
 
 Bytes encode(const TrainQuestion& question);

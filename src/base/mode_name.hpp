@@ -1,0 +1,13 @@
+// A training mode as users write it.
+#pragma once
+
+#include "moshpit/run_plan.hpp"
+
+namespace moshpit {
+
+inline const char* name_of(TrainingMode mode) {
+  if (mode == TrainingMode::moshpit_sgd) return "moshpit-sgd";
+  return mode == TrainingMode::collective ? "collective" : "outer";
+}
+
+}  // namespace moshpit

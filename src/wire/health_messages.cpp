@@ -1,0 +1,116 @@
+#include "wire/health_messages.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/plain_text.hpp"
+#include "health.pb.h"
+#include "wire/common.hpp"
+
+namespace moshpit {
+namespace {
+
+// With these, the longest progress record stays below record_value_limit.
+constexpr std::size_t waiting_text_limit = 128;
+constexpr std::size_t unreached_address_limit = 56;  // an IPv6 address with its port has 47
+
+// 35 years, which nanoseconds can still hold.
+constexpr std::int64_t most_microseconds = std::int64_t{1} << 50;
+
+std::uint64_t to_microseconds(Duration duration) {
+  const std::int64_t count = duration / std::chrono::microseconds(1);
+  return static_cast<std::uint64_t>(std::clamp<std::int64_t>(count, 0, most_microseconds));
+}
+
+Duration from_microseconds(std::uint64_t count) {
+  return std::chrono::microseconds(std::min<std::uint64_t>(count, most_microseconds));
+}
+
+void write_totals(const RoundTotals& totals, wire::RoundTotals& message) {
+  message.set_rounds(totals.rounds);
+  message.set_complete(totals.complete);
+  message.set_matching(to_microseconds(totals.matching));
+  message.set_reducing(to_microseconds(totals.reducing));
+}
+
+RoundTotals read_totals(const wire::RoundTotals& message) {
+  return {message.rounds(), std::min(message.complete(), message.rounds()),
+          from_microseconds(message.matching()), from_microseconds(message.reducing())};
+}
+
+void write_other_peers(const PeerHealth& health, wire::PeerHealth& message) {
+  for (std::size_t i = 0; i < std::min(health.awaited.size(), PeerHealth::most_listed); ++i) {
+    wire::AwaitedPeer& one = *message.add_awaited();
+    one.set_peer(health.awaited[i].peer);
+    one.set_waited(to_microseconds(health.awaited[i].waited));
+  }
+  for (std::size_t i = 0; i < std::min(health.unreached.size(), PeerHealth::most_listed); ++i) {
+    wire::UnreachedPeer& one = *message.add_unreached();
+    one.set_peer(health.unreached[i].peer);
+    one.set_address(plain_text(health.unreached[i].address, unreached_address_limit));
+    one.set_is_relayed(health.unreached[i].is_relayed);
+  }
+}
+
+void read_other_peers(const wire::PeerHealth& message, PeerHealth& health) {
+  for (const wire::AwaitedPeer& one : message.awaited()) {
+    if (health.awaited.size() == PeerHealth::most_listed) break;
+    health.awaited.push_back({one.peer(), from_microseconds(one.waited())});
+  }
+  for (const wire::UnreachedPeer& one : message.unreached()) {
+    if (health.unreached.size() == PeerHealth::most_listed) break;
+    health.unreached.push_back(
+        {one.peer(), plain_text(one.address(), unreached_address_limit), one.is_relayed()});
+  }
+}
+
+}  // namespace
+
+Bytes encode(const PeerHealth& health) {
+  wire::PeerHealth message;
+  message.set_name(plain_text(health.name, peer_name_limit));
+  message.set_activity(static_cast<std::uint32_t>(health.activity));
+  message.set_activity_time(to_microseconds(health.activity_time));
+  message.set_waiting_for(plain_text(health.waiting_for, waiting_text_limit));
+  write_totals(health.total, *message.mutable_total());
+  write_totals(health.recent, *message.mutable_recent());
+  if (health.usual_matching) message.set_usual_matching(to_microseconds(*health.usual_matching));
+  message.set_largest_group(health.largest_group);
+  message.set_steps_apart(health.steps_apart);
+  message.set_bytes_sent(health.bytes_sent);
+  message.set_bytes_received(health.bytes_received);
+  write_other_peers(health, message);
+  if (health.checkpoint_age) {
+    message.mutable_checkpoint()->set_age(to_microseconds(*health.checkpoint_age));
+    message.mutable_checkpoint()->set_step(health.checkpoint_step);
+  }
+  return serialise(message);
+}
+
+std::optional<PeerHealth> decode_health(ByteView bytes) {
+  wire::PeerHealth message;
+  if (!parse(message, bytes)) return std::nullopt;
+  if (message.activity() > static_cast<std::uint32_t>(Activity::finishing)) return std::nullopt;
+  PeerHealth health;
+  health.name = plain_text(message.name(), peer_name_limit);
+  health.activity = static_cast<Activity>(message.activity());
+  health.activity_time = from_microseconds(message.activity_time());
+  health.waiting_for = plain_text(message.waiting_for(), waiting_text_limit);
+  health.total = read_totals(message.total());
+  health.recent = read_totals(message.recent());
+  if (message.has_usual_matching()) {
+    health.usual_matching = from_microseconds(message.usual_matching());
+  }
+  health.largest_group = message.largest_group();
+  health.steps_apart = message.steps_apart();
+  health.bytes_sent = message.bytes_sent();
+  health.bytes_received = message.bytes_received();
+  read_other_peers(message, health);
+  if (message.has_checkpoint()) {
+    health.checkpoint_age = from_microseconds(message.checkpoint().age());
+    health.checkpoint_step = message.checkpoint().step();
+  }
+  return health;
+}
+
+}  // namespace moshpit
