@@ -1,22 +1,10 @@
 # The program `moshpit`.
 find_package(CLI11 REQUIRED GLOBAL)
 find_package(nlohmann_json REQUIRED GLOBAL)
-moshpit_sources(sources tests commands options training system demo doctor web)
+moshpit_sources(sources tests commands options training system demo doctor)
 list(FILTER sources EXCLUDE REGEX "/(without_torch|torch_learners)\\.cpp$")
-# The files of the live page are compiled into the program.
-foreach(file index.html:text/html style.css:text/css icon.svg:image/svg+xml page.js:text/javascript words.js:text/javascript svg.js:text/javascript
-        groups.js:text/javascript curve.js:text/javascript lists.js:text/javascript)
-  string(REPLACE : ";" parts ${file})
-  list(GET parts 0 name)
-  list(GET parts 1 type)
-  file(READ web/${name} text)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web/${name})
-  string(REPLACE index.html "" path ${name})
-  string(APPEND MOSHPIT_WEB_FILES "    {\"/${path}\", \"${type}\", R\"web(${text})web\"},\n")
-endforeach()
-configure_file(web/web_files.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/web_files.cpp @ONLY)
-add_library(moshpit_commands STATIC ${sources} ${CMAKE_CURRENT_BINARY_DIR}/web_files.cpp)
-target_link_libraries(moshpit_commands PUBLIC moshpit moshpit_model CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt)
+add_library(moshpit_commands STATIC ${sources})
+target_link_libraries(moshpit_commands PUBLIC moshpit moshpit_web moshpit_model CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_options(moshpit_commands PRIVATE $<$<CONFIG:Release>:-O1>)  # it parses and prints; nothing in it is hot
 moshpit_unity(moshpit_commands)
 target_compile_definitions(moshpit_commands PRIVATE MOSHPIT_VERSION="${PROJECT_VERSION}")

@@ -43,6 +43,7 @@ std::string in_words_of_python(std::string sentence) {
        {std::pair<std::string, std::string>{"--advertise", "advertise="},
         {"--listen", "listen="},
         {"--identity", "identity="},
+        {"--page", "`page`"},
         {"--outbound-only", "outbound_only=True"},
         {"Peer::start_run()", "Peer.start_run() as steps_begun"}}) {
     const auto at = sentence.find(option);

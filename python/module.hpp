@@ -2,9 +2,12 @@
 #pragma once
 
 #include <pybind11/pybind11.h>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "moshpit/peer.hpp"
+#include "web/live_page.hpp"
 
 namespace moshpit {
 
@@ -15,11 +18,16 @@ class PythonPeer : public Peer {
   explicit PythonPeer(Peer peer) : Peer(std::move(peer)) {}
   bool is_a_copy() const { return process_ != this_process(); }
 
+  // Both let other threads run Python while they block.
+  std::string serve_page(const std::string& address);
+  void leave_and_close_pages();
+
  private:
   static long this_process() {
     return pybind11::module_::import("os").attr("getpid")().cast<long>();
   }
   long process_ = this_process();
+  std::vector<LivePage> pages_;
 };
 
 void add_peer(pybind11::module_& module);     // Peer, and what it tells

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <pybind11/stl/filesystem.h>
+#include <variant>
 
 #include "moshpit/meeting.hpp"
 #include "moshpit/typed_path.hpp"
@@ -227,6 +228,8 @@ void add_standings(py::module_& module) {
   py::class_<MemberStatus>(module, "MemberStatus",
                            "The progress that one peer of the run has published.")
       .def_readonly("id", &MemberStatus::id)
+      .def_property_readonly(
+          "name", [](const MemberStatus& self) { return self.health.name; }, "Its machine's name.")
       .def_readonly("step", &MemberStatus::step, "Its global step.")
       .def_readonly("local_steps", &MemberStatus::local_steps, "The batches that it has processed.")
       .def_readonly("loss", &MemberStatus::loss, "The last loss that it reported.")
@@ -250,6 +253,7 @@ void add_options(py::module_& module) {
   };
   py::class_<PeerOptions>(module, "PeerOptions",
                           "The keyword options of Peer.start_run() and join_run().")
+      .def_readwrite("name", &PeerOptions::name)
       .def_readwrite("listen", &PeerOptions::listen)
       .def_readwrite("advertise", &PeerOptions::advertise)
       .def_readwrite("outbound_only", &PeerOptions::outbound_only)
@@ -261,6 +265,25 @@ void add_options(py::module_& module) {
 }
 
 }  // namespace
+
+std::string PythonPeer::serve_page(const std::string& address) {
+  const auto open = [&address](const Peer& peer) { return LivePage::open(peer, address); };
+  LivePage page = value_or_raise(asking(open)(*this));
+  if (has_left()) {
+    raise(Error(ErrorCode::cancelled, "This peer has left the run, so it cannot serve a page."));
+  }
+  return pages_.emplace_back(std::move(page)).url();
+}
+
+void PythonPeer::leave_and_close_pages() {
+  {
+    const Unlocked others_run;
+    leave();
+  }
+  std::vector<LivePage> pages = std::exchange(pages_, {});
+  const Unlocked others_run;
+  pages.clear();
+}
 
 void add_peer(py::module_& module) {
   add_reports(module);
@@ -299,6 +322,8 @@ Options, here and in join_run():
   outbound_only=True     do not accept connections, as behind NAT or a firewall
   identity="FILE"        a key file that keeps the peer's id across restarts; created on first use
   bandwidth="10M/50M"    the upload/download limit in bytes per second
+  name="gpu-1"           this machine on the live page and in `moshpit status`; by default the
+                         host name
   place=3                a fixed position on the grid; by default the peer takes a free one
   observer=True          only watch the run, without averaging
   comes_back=True        this peer is rejoining the run, so retry for longer if no peer answers)")
@@ -346,6 +371,20 @@ step can run at a time. Do not call this while a Trainer uses the peer.)")
       .def("publish_data_digest", &Peer::publish_data_digest, py::arg("digest"), MayBlock(),
            "Publishes a 64-bit hash of this peer's first batches, which shows peers that read "
            "the same data.")
+      .def("publish_checkpoint", &Peer::publish_checkpoint, py::arg("step"), MayBlock(),
+           "Tells the live page that a checkpoint was just saved. save_checkpoint(folder, trainer) "
+           "does this by itself.")
+      .def(
+          "serve_page",
+          [](PythonPeer& peer, const std::variant<std::int64_t, std::string>& address) {
+            const auto* port = std::get_if<std::int64_t>(&address);
+            return peer.serve_page(port ? std::to_string(*port) : std::get<std::string>(address));
+          },
+          py::arg("address") = 0,
+          R"(Serves the live page, /metrics and /healthz until this peer leaves, and returns the URL.
+
+`address` is a port or "HOST:PORT". Without a host, only this machine can connect. Port 0 is any
+free port.)")
       .def("members", asking(&Peer::members),
            "Returns the peers that are training or have published progress, including this one, "
            "and have not left.")
@@ -353,7 +392,7 @@ step can run at a time. Do not call this while a Trainer uses the peer.)")
       .def("poll_notices", &sentences, MayBlock(),
            "Returns one message for each round that has ended since the last call.")
       .def(
-          "leave", [](PythonPeer& peer) { peer.leave(); }, MayBlock(),
+          "leave", [](PythonPeer& peer) { peer.leave_and_close_pages(); },
           "Leaves the run within 1 s, and interrupts calls that wait for an averaging step.")
       .def(
           "has_left", [](const PythonPeer& peer) { return peer.has_left(); },

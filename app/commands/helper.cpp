@@ -12,6 +12,7 @@
 #include "app/commands/commands.hpp"
 #include "app/commands/given_invite.hpp"
 #include "app/commands/participation.hpp"
+#include "app/options/name_option.hpp"
 #include "app/system/interrupt.hpp"
 #include "app/system/output.hpp"
 
@@ -81,6 +82,7 @@ void declare_helper(CLI::App& program, int& exit_code) {
                       "Public address of this helper (default: the meeting point's, or the one "
                       "that other peers see)");
   declare_bandwidth_limit(*command, options->peer.bandwidth);
+  declare_name(*command, options->peer.name);
   command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
       "Run it on a machine with an open port. It needs no model, data or PyTorch, and runs until\n"

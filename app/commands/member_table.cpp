@@ -1,7 +1,8 @@
 #include "app/commands/member_table.hpp"
 
-#include <algorithm>
 #include <fmt/format.h>
+
+#include "web/diagnosis.hpp"
 
 namespace moshpit {
 namespace {
@@ -15,18 +16,6 @@ std::string line_of(const MemberStatus& member, bool with_place) {
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> lost_in(const MemberStatus& member,
-                                     const std::vector<MemberStatus>& all) {
-  std::optional<std::uint64_t> step;
-  for (const MemberStatus& other : all) {
-    for (const PastLoss& loss : other.lost) {
-      if (loss.peer != member.id || loss.step < member.step) continue;
-      step = std::max(step.value_or(0), loss.step);
-    }
-  }
-  return step;
-}
 
 std::optional<std::string> state_of(const MemberStatus& member) {
   if (member.state_digest == 0) return std::nullopt;

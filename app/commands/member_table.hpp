@@ -10,10 +10,6 @@
 
 namespace moshpit {
 
-// The latest step in which others lost the member; nothing if it has told of a newer one since.
-std::optional<std::uint64_t> lost_in(const MemberStatus& member,
-                                     const std::vector<MemberStatus>& all);
-
 // What it offers to late peers, as "3fa9c2d1@12": digest and step. Nothing if it offers none.
 std::optional<std::string> state_of(const MemberStatus& member);
 

@@ -6,13 +6,14 @@
 
 #include "app/commands/given_invite.hpp"
 #include "app/options/aliases.hpp"
+#include "app/options/name_option.hpp"
 #include "app/options/number_range.hpp"
+#include "app/options/page_option.hpp"
 #include "app/system/known_host.hpp"
 #include "app/training/data_check.hpp"
 #include "app/training/isolation.hpp"
 #include "app/training/training_files.hpp"
 #include "app/training/way_back.hpp"
-#include "app/web/page_option.hpp"
 #include "peer/listening.hpp"
 
 namespace moshpit {
@@ -161,6 +162,7 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
       .add_option("--check-weight", options.check.weight,
                   "With --check-averaging: weight of the vector")
       ->check(CLI::NonNegativeNumber);
+  declare_name(command, options.peer.name);
   declare_page(command, options.page);
   command.add_flag("--json", options.json, "Print one JSON object per line");
   command.option_defaults()->group("Options");

@@ -6,12 +6,14 @@
 #include <vector>
 
 #include "app/commands/commands.hpp"
+#include "app/commands/health_report.hpp"
 #include "app/commands/member_table.hpp"
 #include "app/commands/watcher.hpp"
 #include "app/system/interrupt.hpp"
 #include "app/system/output.hpp"
 #include "app/training/learners.hpp"
 #include "moshpit/moshpit.hpp"
+#include "web/diagnosis_json.hpp"
 
 namespace moshpit {
 namespace {
@@ -47,20 +49,24 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
   const RunPlan& plan = watcher.plan();
   const Grid grid = watcher.snapshot().grid;
   const std::string invite = watcher.invite().text();
+  const std::vector<MemberStatus> helpers = watcher.helpers();
+  const Diagnosis diagnosis = diagnose(plan, grid, members, helpers);
   nlohmann::json list = nlohmann::json::array();
-  for (const MemberStatus& member : members) list.push_back(as_json(member, members));
-  output.event({{"event", "status"},
-                {"model", plan.model},
-                {"grid", grid.text()},
-                {"steps", plan.steps},
-                {"invite", invite},
-                {"members", list}});
+  for (const MemberStatus& member : members) {
+    list.push_back(as_json(member, members));
+    add_member_health(list.back(), member, diagnosis);
+  }
+  nlohmann::json status{{"event", "status"},   {"model", plan.model}, {"grid", grid.text()},
+                        {"steps", plan.steps}, {"invite", invite},    {"members", list}};
+  add_run_health(status, diagnosis, helpers);
+  output.event(status);
   const std::string length = plan.steps == 0 ? "endless"
                                              : fmt::format("{} averaging step{} long", plan.steps,
                                                            plan.steps == 1 ? "" : "s");
   output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n", plan.model, grid.text(),
                          members.size(), members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);
+  for (const std::string& line : health_report(diagnosis, members, helpers)) output.say(line);
   const bool is_worth_passing_on = !watcher.invite().watch_only && !is_premade(watcher.invite());
   if (is_worth_passing_on) output.say("\n" + how_to_join(plan, invite));
 }
@@ -79,7 +85,7 @@ int show_status(const StatusOptions& options) {
 void declare_status(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<StatusOptions>();
   CLI::App* command =
-      program.add_subcommand("status", "List the peers of a run and their progress");
+      program.add_subcommand("status", "List the peers of a run, and what holds it up");
   declare_invite_argument(*command, options->invite);
   declare_invite_file(*command, options->invite_file);
   command->add_flag("--json", options->json, "Print one JSON object per line");

@@ -8,9 +8,9 @@
 
 #include "app/commands/commands.hpp"
 #include "app/commands/watcher.hpp"
+#include "app/options/page_option.hpp"
 #include "app/system/interrupt.hpp"
 #include "app/system/output.hpp"
-#include "app/web/page_option.hpp"
 #include "moshpit/moshpit.hpp"
 
 namespace moshpit {

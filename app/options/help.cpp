@@ -33,7 +33,7 @@ constexpr std::array<NamedList, 8> subjects{{
     {"Peers and grid", "min-peers expect group grid rounds"},
     {"Network", "invite-file listen advertise outbound-only bandwidth-limit identity"},
     {"Saving and resuming", "save checkpoints checkpoint-seconds keep resume"},
-    {"Output", "page json"},
+    {"Output", "name page json"},
 }};
 
 // A run's options that only tests and the demo pass.
@@ -48,7 +48,7 @@ constexpr std::array<NamedList, 9> placeholders{{
     {"[HOST:]PORT", "listen page"},
     {"I/N", "shard"},
     {"GRID", "grid"},
-    {"NAME", "model optimizer"},
+    {"NAME", "model optimizer name"},
     {"yes|no", "augment"},
 }};
 

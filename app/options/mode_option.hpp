@@ -4,14 +4,10 @@
 #include <CLI/App.hpp>
 #include <string>
 
+#include "base/mode_name.hpp"
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
-
-inline const char* name_of(TrainingMode mode) {
-  if (mode == TrainingMode::moshpit_sgd) return "moshpit-sgd";
-  return mode == TrainingMode::collective ? "collective" : "outer";
-}
 
 inline TrainingMode mode_named(const std::string& name) {
   if (name == "collective") return TrainingMode::collective;

@@ -146,6 +146,8 @@ class Membership:
             how = ("other machines join through the folder. To watch: moshpit status "
                    if self._folder else "to join or watch this run, set MOSHPIT_INVITE=")
             print(f"moshpit: {how}{self.peer.invite()}", file=sys.stderr, flush=True)
+        if self._settings.page is not None:
+            logger.info("Live page: %s", self.peer.serve_page(self._settings.page))
         self._monitor = Monitor(self.peer)
         self.trainer = Trainer(self.peer, self._relay, checkpoint, timeout)
         self._monitor.is_starting, self._monitor.waits_since = False, None

@@ -6,7 +6,7 @@ import secrets
 import weakref
 from collections.abc import Iterable, Iterator, Sized
 from types import TracebackType
-from typing import Any, Callable, NamedTuple, Optional, TypeVar
+from typing import Any, Callable, NamedTuple, Optional, TypeVar, Union
 
 import torch
 from torch.nn import DataParallel, Module
@@ -82,11 +82,12 @@ class Optimizer(Optimizers):
             and returns one; or a list. See follow().
         max_grad_norm: Clips the gradient that the step takes: in collective mode, the mean.
         checkpoint_every: Seconds between two checkpoints in the folder.
+        page: A port or "HOST:PORT" for the live page, /metrics and /healthz: Peer.serve_page().
         timeout: Seconds without progress after which the download of the model is given up.
         average_moments, also_average: As for TorchModel.
         **options: Any field of RunPlan (mode, min_peers, period, codec, target_batch, ...) and any
-            option of Peer.start_run() (listen, advertise, bandwidth, ...). With mode="outer", the
-            defaults of fragments, codec and outer_momentum are those for slow links.
+            option of Peer.start_run() (name, listen, advertise, bandwidth, ...). With mode="outer",
+            the defaults of fragments, codec and outer_momentum are those for slow links.
 
     Attributes:
         seed: A random seed that differs between peers and between ranks, for the data.
@@ -97,14 +98,14 @@ class Optimizer(Optimizers):
                  max_grad_norm: Optional[float] = None, checkpoint_every: float = 60.0,
                  timeout: float = 30.0, average_moments: bool = True,
                  also_average: Iterable[str] = (), checkpoints: RunArgument = None,
-                 **options: Any) -> None:
+                 page: Union[int, str, None] = None, **options: Any) -> None:
         if not isinstance(model, Module):
             raise Error("invalid_argument", "The first argument must be the model, and the second "
                                             "its optimizer: Optimizer(model, AdamW(...), ...).")
         self._prepared = prepared_of(optimizer)
         super().__init__(self._prepared.inner if self._prepared else optimizer)
         self.inner = as_one(self.members)
-        settings = RunSettings(run, steps, options, checkpoints)
+        settings = RunSettings(run, steps, options, checkpoints, page)
         self.steps = settings.steps
         self.batch_size = positive_number("batch_size", batch_size)
         self._next_batch_size: Optional[float] = None

@@ -72,7 +72,7 @@ class OwnFolder:
         if not trainer.has_state():
             return
         try:
-            file = save_checkpoint(self.path, trainer.checkpoint())
+            file = save_checkpoint(self.path, trainer)
             log.logger.info("Saved the checkpoint %s.", file)
         except Error as error:
             log.warn(f"Cannot save a checkpoint in {self.path}: {error}")

@@ -25,7 +25,10 @@ _PERIOD_OF_DILOCO = 500  # its momentum of 0.9 is too much for short periods
 
 class RunSettings:
     def __init__(self, run: RunArgument, steps: object, keywords: dict[str, Any],
-                 checkpoints: RunArgument = None) -> None:
+                 checkpoints: RunArgument = None, page: Union[int, str, None] = None) -> None:
+        if isinstance(page, bool) or not isinstance(page, (int, str, type(None))):
+            raise Error("invalid_argument", f"`page` must be a port or 'HOST:PORT', not {page!r}.")
+        self.page = None if page == "" else page
         self.steps = whole_number("steps", steps)
         self.invite, self.folder = _invite_or_folder(run)
         self.checkpoints = os.fspath(checkpoints) if checkpoints else None

@@ -1,15 +1,18 @@
 """moshpit.Optimizer with a pre-made invite, and with a checkpoint folder of its own."""
 
+import json
 import os
 import signal
 import socket
 import subprocess
 import sys
+import time
 import unittest
 from unittest import mock
 
 import moshpit
-from optimizer_runs import OptimizerRuns, batch_of, small_model, step, weights, wrap
+from optimizer_runs import TIMEOUT, OptimizerRuns, batch_of, small_model, step, weights, wrap
+from page_test import get
 
 
 def new_invite():
@@ -44,6 +47,19 @@ class PremadeInvite(OptimizerRuns):
             self.assertEqual(finals, [finals[0]] * 3)
             # Nobody else is there, and a machine whose run is complete does not wait for them.
             self.assertEqual(machine(folders[1], 16), (16, finals[0], finals[0]))
+
+    def test_the_page_shows_the_name_and_the_checkpoint(self):
+        model = small_model()
+        with self.assertLogs("moshpit") as logs:
+            optimizer = self.wrap(model, steps=10**6, page=0, name="spot-1", checkpoint_every=0.1,
+                                  checkpoints=self.folder())
+        url = next(line.split()[-1] for line in logs.output if "Live page" in line)
+        deadline = time.monotonic() + TIMEOUT
+        while not (run := json.loads(get(url + "run.json")))["checkpoint"]:
+            self.assertLess(time.monotonic(), deadline, run)
+            step(model, optimizer, batch_of(0))
+        self.assertEqual(run["members"][0]["name"], "spot-1")
+        self.assert_error("invalid_argument", "`page`", wrap, model, page=True)
 
     def test_the_run_resumes_from_the_newest_checkpoint(self):
         older, newer = self.folder(), self.folder()

@@ -4,8 +4,10 @@
   page_test.py PATH_OF_MOSHPIT [unittest arguments]
 """
 
+import html
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -16,10 +18,15 @@ import unittest
 import urllib.error
 import urllib.request
 
-from program_test import PATIENCE, ProgramTest, run
+from program_test import PATIENCE, ProgramTest, events, run
 
 FOREVER = ("--hidden", "4", "--steps", "1000000000")
 BROWSER = shutil.which("chromium")
+ODD_NAME = '<b id="x">\\é{}</b>'
+# A line of Prometheus's text format.
+LABEL = r'[a-z_]+="(?:[^"\\\n]|\\["\\n])*"'
+METRICS_LINE = re.compile(r"# HELP [a-z_]+ .+|# TYPE [a-z_]+ (counter|gauge)|"
+                          r"[a-z_]+(\{%s(,%s)*\})? (NaN|[-+]Inf|[-+.e0-9]+)" % (LABEL, LABEL))
 
 
 def get(url, **headers):
@@ -32,8 +39,8 @@ class Page(ProgramTest):
         self.first = self.member("run", *FOREVER, "--grid", "2x2", *words)
         self.started = self.first.next("member")
 
-    def join(self):
-        member = self.member("join", self.started["invite"])
+    def join(self, *words):
+        member = self.member("join", self.started["invite"], *words)
         return member, member.next("member")["peer"]
 
     def see(self, url, what, is_so):
@@ -84,6 +91,60 @@ class Page(ProgramTest):
         self.first.process.send_signal(signal.SIGKILL)
         watcher.next("over")
         self.see(url, "that nobody is left", lambda seen: seen["end"])
+        with self.assertRaises(urllib.error.HTTPError) as unhealthy:
+            get(url + "healthz")
+        self.assertEqual(unhealthy.exception.code, 503)
+
+    def test_status_and_metrics_tell_how_the_run_is(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.begin("--page", "0", "--checkpoints", folder.name, "--checkpoint-seconds", "1")
+        url = self.first.next("page")["url"]
+        self.join("--name", ODD_NAME)
+        self.see(url, "a healthy run", lambda seen: seen["replicas_agree"] and seen["checkpoint"])
+        self.assertEqual(get(url + "healthz"), "ok\n")
+        metrics = get(url + "metrics")
+        for line in metrics.splitlines():
+            self.assertTrue(METRICS_LINE.fullmatch(line), line)
+        self.assertIn('name=%s} ' % json.dumps(ODD_NAME, ensure_ascii=False), metrics)
+        status, = events(run("status", self.started["invite"], "--json").stdout)
+        self.assertCountEqual([member["name"] for member in status["members"]],
+                              [socket.gethostname(), ODD_NAME])
+        self.assertGreater(status["rounds"]["complete_share"], 0)
+        self.assertEqual(status["checkpoint"]["peer"], self.started["peer"])
+        self.assertTrue(all(member["bytes_sent"] for member in status["members"]))
+        self.assertIn(ODD_NAME + "\n", run("status", self.started["invite"]).stdout)
+
+    def test_a_helper_is_listed_apart(self):
+        self.begin("--page", "0")
+        url = self.first.next("page")["url"]
+        self.member("helper", self.started["invite"], "--name", "relay-1")
+        seen = self.see(url, "a helper", lambda seen: seen["helpers"] and seen["members"])
+        self.assertEqual([helper["name"] for helper in seen["helpers"]], ["relay-1"])
+        self.assertEqual([member["peer"] for member in seen["members"]], [self.started["peer"]])
+
+    def test_a_name_that_cannot_be_shown(self):
+        for command in (["run"], ["config", "show"]):
+            result = run(*command, "--name", "a\x1b[2J")
+            self.assertEqual(result.returncode, 2)
+            self.assertIn("'a?[2J' cannot be shown", result.stderr)
+
+    def test_a_huge_header_is_refused_unread(self):
+        self.begin("--page", "0", "--min-peers", "2")
+        url = self.first.next("page")["url"]
+
+        def peak_memory():
+            with open("/proc/%d/status" % self.first.process.pid, encoding="ascii") as file:
+                return int(re.search(r"VmHWM:\s*(\d+) kB", file.read())[1]) << 10
+        before = peak_memory()
+        port = int(url.rstrip("/").rsplit(":", 1)[1])
+        with socket.create_connection(("127.0.0.1", port), PATIENCE) as connection:
+            connection.sendall(b"GET / HTTP/1.1\r\nX: " + b"x" * 65536)
+            self.assertTrue(connection.recv(100).startswith(b"HTTP/1.1 431"))
+            with self.assertRaises(ConnectionError):
+                connection.sendall(b"x" * (100 << 20))
+        self.assertLess(peak_memory() - before, 20 << 20)
+        self.assertEqual(get(url + "healthz"), "ok\n")
 
     def test_a_page_for_others_is_where_they_reach_the_peer(self):
         self.begin("--page", "0.0.0.0:0", "--listen", "0.0.0.0:0", "--advertise", "192.0.2.2:4000")
@@ -112,8 +173,8 @@ class Page(ProgramTest):
     def test_what_a_person_sees(self):
         self.begin("--page", "0")
         url = self.first.next("page")["url"]
-        _, other = self.join()
-        self.see(url, "two peers", lambda seen: len(seen["members"]) == 2)
+        _, other = self.join("--name", ODD_NAME)
+        self.see(url, "two peers", lambda seen: len(seen["members"]) == 2 and seen["rounds"])
         with tempfile.TemporaryDirectory() as profile:
             words = [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--dump-dom",
                      "--virtual-time-budget=3000", "--user-data-dir=" + profile, url]
@@ -122,6 +183,9 @@ class Page(ProgramTest):
         table = seen[seen.index('id="members"'):]
         self.assertIn(self.started["peer"][:8], table)
         self.assertIn(other[:8], table)
+        self.assertIn(">%s<" % html.escape(ODD_NAME, quote=False), table)
+        self.assertRegex(seen, r'id="complete">\d+%<')
+        self.assertIn("The run waits for ", seen)
         self.assertIn('class="pill live"', seen)
         self.assertEqual(seen.count('class="peer'), 2)
 

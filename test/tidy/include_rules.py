@@ -29,7 +29,7 @@ LIBRARIES = [
     (r"asio([./].*|\.hpp)$", r"src/(loop|net)/.*\.cpp$"),
     (r"openssl/", r"src/(base|net)/.*\.cpp$"),
     (r"google/protobuf/", r"src/wire/"),
-    (r"fmt/", r"src/|sim/|models/|lab/|app/"),
+    (r"fmt/", r"src/|sim/|models/|lab/|app/|web/"),
     (r"hwy/", r"src/codec/.*\.cpp$"),
     (r"Eigen/", r"models/mlp/|lab/experiment/resnet/"),
     (r"torch/.*\.h$", r"(src|models|include/moshpit)/torch/|examples/.*torch"),
@@ -38,7 +38,8 @@ LIBRARIES = [
     (r"(turbojpeg|png)\.h$", r"models/data/.*\.cpp$"),
     (r"zlib\.h$", r"models/data/"),
     (r"pybind11/", r"python/"),
-    (r"CLI/|nlohmann/", PROGRAMS),
+    (r"CLI/", PROGRAMS),
+    (r"nlohmann/", r"web/|" + PROGRAMS),
     (r"gloo/|mpi\.h$", r"lab/bench/contenders/"),
     (r"toml\+\+/", r"sim/|lab/|app/"),
     (r"mimalloc\.h", r"sim/swarm/"),
@@ -51,7 +52,7 @@ LIBRARIES = [
      # spill_file.cpp, shared_draft.cpp: nor has it mapped files and huge pages.
      # door.cpp: nor has it thread priorities.
      r"src/(loop|net)/.*\.cpp$|src/checkpoint/system_files\.cpp$|src/peer/door\.cpp$|"
-     r"src/base/(entropy|spill_file|shared_draft)\.cpp$|"
+     r"src/base/(entropy|spill_file|shared_draft)\.cpp$|web/(http_server|live_page)\.cpp$|"
      + PROGRAMS),
 ]
 
@@ -85,7 +86,7 @@ def may_include(source, target):
     if area == "include":
         return False
     if area in ("examples", "python"):
-        return False
+        return area == "python" and target == "web"
     if area == "sim":
         # The world knows no protocol. The swarm that lives in it knows all of them.
         is_above = source.is_test or source.path.parts[1] in ("swarm", "training")
@@ -101,7 +102,9 @@ def may_include(source, target):
         is_program = re.match(PROGRAMS, str(source.path))
         return is_product or target == "sim" or (target == "app" and is_program)
     if area == "app":
-        return is_product
+        return is_product or target == "web"
+    if area == "web":
+        return target in LEVELS
     if target == "sim":
         return source.is_test and LEVELS[area] >= LEVELS["net"]
     return LEVELS.get(target, 9) < LEVELS[area]
@@ -173,7 +176,7 @@ def impure_include(source, what, tree):
     other = tree.find(source, what)
     if target in ("base", "wire", "codec", "include"):
         return False
-    if source.area == "lab" and other and (is_pure(other) or target == "app"):
+    if source.area in ("lab", "app") and other and (is_pure(other) or target == "app"):
         return not could_be_pure(other, tree)
     return target != source.area or other is None or not could_be_pure(other, tree)
 
@@ -192,7 +195,7 @@ def pure_machines(source, tree):
 
 def dead_files(source, tree):
     """Every .cpp is compiled, and every header is used by more than its own .cpp and tests."""
-    if source.path.parts[0] not in ("src", "sim", "models", "lab", "app", "include"):
+    if source.path.parts[0] not in ("src", "sim", "models", "lab", "app", "web", "include"):
         return
     if not source.is_header:
         # Contenders are compiled where their libraries are.

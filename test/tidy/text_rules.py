@@ -23,7 +23,7 @@ BANNED_EVERYWHERE = [
 EXPERIMENTS = r"lab/experiment/(?!runners/)"
 LIBRARY = r"(src|sim|include)/|" + EXPERIMENTS
 LIBRARY_AND_EXAMPLES = r"examples/|" + LIBRARY
-ALL_BUT_TESTS = r"(src|sim|models|lab|include|app|examples)/"
+ALL_BUT_TESTS = r"(src|sim|models|lab|include|app|web|examples)/"
 
 # As above; tests are free.
 BANNED_IN_PRODUCT = [

@@ -21,12 +21,12 @@ from source import Source
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 PLANTED = ROOT / "test" / "tidy" / "planted"
-CODE_FOLDERS = ("include", "src", "sim", "models", "lab", "app", "python", "examples", "test",
-                "fuzz")
+CODE_FOLDERS = ("include", "src", "sim", "models", "lab", "app", "web", "python", "examples",
+                "test", "fuzz")
 TEXTS = ("*.md", "docs/**/*.md", "cmake/*", "**/CMakeLists.txt", "src/**/*.proto")
 SCRIPTS = ("script/*", ".ci/*", "test/**/*.py", "test/planted/run", "python/**/*.py",
-           "python/**/*.pyi", "examples/*.py", "app/web/*.js", "app/web/*.css",
-           "app/web/*.html")
+           "python/**/*.pyi", "examples/*.py", "web/*.js", "web/*.css",
+           "web/*.html")
 RULES = include_rules.RULES + coroutine_rules.RULES + text_rules.RULES
 FORMATTER = "clang-format-14"
 

@@ -1,5 +1,5 @@
-// LivePage: a run as it goes, for a browser. One thread looks at the run once a second, another
-// answers browsers: with the files of this folder, and with what RunView has seen.
+// LivePage: a run as it goes, for a browser, Prometheus and health probes. One thread looks at the
+// run once a second, another answers: with the files of this folder, and what RunView has seen.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,7 @@ class LivePage {
 
   LivePage(LivePage&&) noexcept;
   LivePage& operator=(LivePage&&) noexcept;
-  ~LivePage();  // waits for a look under way
+  ~LivePage();  // waits for a look under way; in a forked child it does nothing
 
   const std::string& url() const;
   // As the page tells it: RunView::end().

@@ -13,8 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "app/web/growth.hpp"
 #include "moshpit/peer.hpp"
+#include "web/diagnosis.hpp"
+#include "web/growth.hpp"
 
 namespace moshpit {
 
@@ -25,12 +26,15 @@ class RunView {
   // All members as they are now, the grid on which they average, and the newest step that anybody
   // is known to have begun: of whoever has just left only that one tells.
   void look(const std::vector<MemberStatus>& members, const Grid& grid, std::uint64_t newest_step,
-            Time now);
+            Time now, const std::vector<MemberStatus>& helpers = {});
 
   // What became of the run when everybody had gone, in words; empty as long as somebody is there,
   // or nobody has come yet.
   std::string end() const;
+  // Why the run does not advance, for /healthz; empty if it does, is finished, or has not begun.
+  std::string standstill() const;
   nlohmann::json as_json() const;
+  std::string as_metrics() const;
 
  private:
   struct Member {
@@ -65,6 +69,8 @@ class RunView {
   void thin_out();
   void tell(const PeerId& peer, std::string kind, const std::string& what);
   std::optional<double> seconds_left() const;
+  std::vector<MemberStatus> statuses() const;
+  bool is_finished() const { return plan_.steps > 0 && step_ >= plan_.steps; }
   nlohmann::json json_of(const Member& member) const;
 
   RunPlan plan_;
@@ -74,6 +80,9 @@ class RunView {
   std::uint64_t step_ = 0;
   Growth clock_;
   std::map<PeerId, Member> members_;
+  std::vector<MemberStatus> helpers_;
+  Diagnosis diagnosis_;       // of members_
+  double last_progress_ = 0;  // the second at which a member came or made a step
   bool somebody_came_ = false;
   std::set<std::pair<std::uint64_t, PeerId>> losses_;  // that were told of, by step
   std::vector<Moment> moments_;

@@ -2,8 +2,8 @@
 // run.json (docs/reference/json.md); text from the network is only ever set as text.
 import { drawCurve } from "/curve.js";
 import { drawGroups } from "/groups.js";
-import { drawEvents, drawMembers } from "/lists.js";
-import { amount, duration, loss } from "/words.js";
+import { drawEvents, drawFindings, drawHelpers, drawMembers } from "/lists.js";
+import { amount, completeShare, duration, loss, roundTime } from "/words.js";
 
 const oncePerSecond = 1000;
 const element = (id) => document.getElementById(id);
@@ -35,8 +35,20 @@ function drawFigures(run) {
   document.title = `${run.members.length} peers – moshpit`;
 }
 
+function drawHealth(run) {
+  show("complete", completeShare(run.rounds));
+  show("round", roundTime(run.rounds));
+  show("replicas", run.replicas_agree === null ? "–" : run.replicas_agree ? "agree" : "differ");
+  show("checkpoint", run.checkpoint ? `${duration(run.checkpoint.age)} ago` : "none");
+  show("waiting", isOver(run) ? "The run is finished." : `The run waits for ${run.waiting_for}.`);
+  drawFindings(element("findings"), run.findings);
+  element("helpers-card").hidden = run.helpers.length === 0;
+  drawHelpers(element("helpers"), run.helpers);
+}
+
 function draw(run) {
   drawFigures(run);
+  drawHealth(run);
   drawGroups(element("groups"), run);
   drawCurve(element("curve"), run.moments);
   drawEvents(element("events"), run);

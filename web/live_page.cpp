@@ -1,4 +1,4 @@
-#include "app/web/live_page.hpp"
+#include "web/live_page.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -6,19 +6,24 @@
 #include <mutex>
 #include <stop_token>
 #include <thread>
+#include <unistd.h>
 #include <utility>
 
-#include "app/web/http_server.hpp"
-#include "app/web/run_view.hpp"
-#include "app/web/web_files.hpp"
 #include "base/typed_address.hpp"
 #include "net/listen_address.hpp"
+#include "web/http_server.hpp"
+#include "web/metrics.hpp"
+#include "web/run_view.hpp"
+#include "web/web_files.hpp"
 
 namespace moshpit {
 namespace {
 
 constexpr std::chrono::milliseconds least_pause(1000);
 constexpr std::chrono::milliseconds pause_a_member(20);
+
+// A look takes seconds at most, unless the peer's thread hangs. It is added to the pause.
+constexpr std::chrono::minutes longest_look(1);
 
 constexpr const char* loopback = "127.0.0.1";
 
@@ -64,6 +69,7 @@ class LivePage::Server {
     return true;
   }
 
+  bool is_a_copy() const { return process_ != getpid(); }
   const std::string& url() const { return url_; }
   std::string end_of_run() {
     const std::lock_guard lock(mutex_);
@@ -75,22 +81,38 @@ class LivePage::Server {
     for (const WebFile& file : web_files()) {
       if (file.path == path) return {200, std::string(file.type), std::string(file.text)};
     }
-    if (path != "/run.json") return {.status = 404};
     const std::lock_guard lock(mutex_);
-    return {200, "application/json", run_};
+    if (path == "/run.json") return {200, "application/json", run_};
+    if (path == "/metrics") return {200, metrics_type, metrics_};
+    if (path != "/healthz") return {.status = 404};
+    const std::string problem = health_problem();
+    return {.status = problem.empty() ? 200 : 503,
+            .body = (problem.empty() ? "ok" : problem) + "\n"};
+  }
+
+  // Requires: mutex_ is held.
+  std::string health_problem() const {
+    if (peer_.has_left()) return "this peer has left the run";
+    return now() > look_overdue_ ? "this peer does not respond" : standstill_;
   }
 
   // Returns when it is time for the next one: members of a large run tell less often how far they
   // are, and those who hold what all of them tell have to hand it out each time.
   std::chrono::milliseconds look() {
     const auto members = peer_.members();
-    view_.look(members, peer_.snapshot().grid, peer_.newest_step(), now());
+    const auto helpers = peer_.helpers();
+    view_.look(members, peer_.snapshot().grid, peer_.newest_step(), now(), helpers);
     std::string run =
         view_.as_json().dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    std::string metrics = view_.as_metrics();
+    const auto pause = std::max(least_pause, pause_a_member * static_cast<int>(members.size()));
     const std::lock_guard lock(mutex_);
     run_ = std::move(run);
+    metrics_ = std::move(metrics);
+    standstill_ = view_.standstill();
+    look_overdue_ = now() + pause + longest_look;
     end_ = view_.end();
-    return std::max(least_pause, pause_a_member * static_cast<int>(members.size()));
+    return pause;
   }
 
   void go_on_looking(std::chrono::milliseconds pause, const std::stop_token& stop) {
@@ -106,7 +128,11 @@ class LivePage::Server {
   std::string url_;
   std::mutex mutex_;
   std::string run_;  // as JSON, for those who ask
+  std::string metrics_;
+  std::string standstill_;
+  Time look_overdue_{};
   std::string end_;
+  pid_t process_ = getpid();
   std::unique_ptr<HttpServer> http_;
   std::jthread looks_;
 };
@@ -125,7 +151,10 @@ Result<LivePage> LivePage::open(const Peer& peer, const std::string& address) {
 LivePage::LivePage(std::unique_ptr<Server> server) : server_(std::move(server)) {}
 LivePage::LivePage(LivePage&&) noexcept = default;
 LivePage& LivePage::operator=(LivePage&&) noexcept = default;
-LivePage::~LivePage() = default;
+// A forked child has none of the server's threads, and could not join them.
+LivePage::~LivePage() {
+  if (server_ && server_->is_a_copy()) static_cast<void>(server_.release());
+}
 
 const std::string& LivePage::url() const { return server_->url(); }
 std::string LivePage::end_of_run() const { return server_->end_of_run(); }

@@ -7,14 +7,15 @@
 #include <utility>
 
 #include "app/system/output.hpp"
-#include "app/web/live_page.hpp"
+#include "web/live_page.hpp"
 
 namespace moshpit {
 
 inline CLI::Option* declare_page(CLI::App& command, std::string& address) {
   return command.add_option(
       "--page", address,
-      "Serve a live page of the run. Without HOST it is local only; port 0 is any free port");
+      "Serve a live page of the run, with /metrics and /healthz. Without HOST it is local only; "
+      "port 0 is any free port");
 }
 
 // And says where it is.

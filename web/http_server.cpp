@@ -1,4 +1,4 @@
-#include "app/web/http_server.hpp"
+#include "web/http_server.hpp"
 
 #include <array>
 #include <cerrno>
@@ -12,6 +12,8 @@
 #include <unistd.h>
 #include <utility>
 #include <vector>
+
+#include "net/keep_from_children.hpp"
 
 namespace moshpit {
 namespace {
@@ -88,10 +90,11 @@ void serve(const std::stop_token& stop, int listener, const HttpRoutes& routes, 
     if (sockets.front().revents == 0) continue;
     const int socket = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (socket >= 0) {
+      keep_from_children(socket);
       connections.emplace_back(socket, now + limits.lifetime);
       if (connections.size() > limits.connections) connections.pop_front();
     } else if (errno == EMFILE || errno == ENFILE) {
-      std::this_thread::sleep_for(server_tick);
+      poll(nullptr, 0, static_cast<int>(server_tick.count()));
     }
   }
 }
@@ -100,6 +103,7 @@ void serve(const std::stop_token& stop, int listener, const HttpRoutes& routes, 
 int listen_at(const addrinfo& address) {
   const int listener = socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (listener < 0) return listener;
+  keep_from_children(listener);
   const int yes = 1;
   const int no = 0;
   setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);

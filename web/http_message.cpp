@@ -1,4 +1,4 @@
-#include "app/web/http_message.hpp"
+#include "web/http_message.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -22,6 +22,8 @@ std::string_view reason_for(int status) {
       return "Method Not Allowed";
     case 431:
       return "Request Header Fields Too Large";
+    case 503:
+      return "Service Unavailable";
     default:
       return "";
   }
@@ -30,7 +32,8 @@ std::string_view reason_for(int status) {
 std::string bytes_of(const HttpResponse& response, bool with_body = true) {
   return fmt::format(
       "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\nAllow: GET, HEAD\r\n"
-      "Content-Security-Policy: default-src 'self'\r\nCache-Control: no-store\r\n"
+      "Content-Security-Policy: default-src 'self'\r\nX-Content-Type-Options: nosniff\r\n"
+      "Cache-Control: no-store\r\n"
       "Connection: close\r\n\r\n{}",
       response.status, reason_for(response.status), response.type, response.body.size(),
       with_body ? std::string_view(response.body) : "");

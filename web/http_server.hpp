@@ -1,6 +1,10 @@
 // HttpServer: serves HTTP from inside a training process, so what clients can cost it is bounded:
 // one thread, a fixed number of connections, and for each a limited request and a deadline. No
-// client can make another one wait.
+// client can make another one wait. Its sockets are kept from forked children.
+//
+// cpp-httplib 0.11 has no setting for these bounds: it reads a whole line before it checks the
+// length, and blocks a thread for each connection. Replacing its stream and its queue takes as much
+// code as this, and Boost.Beast would add Boost to the build for a parser of 30 lines.
 #pragma once
 
 #include <chrono>
@@ -9,8 +13,8 @@
 #include <memory>
 #include <thread>
 
-#include "app/web/http_message.hpp"
 #include "base/address.hpp"
+#include "web/http_message.hpp"
 
 namespace moshpit {
 

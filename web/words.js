@@ -16,6 +16,19 @@ export function duration(seconds) {
   return `${(seconds / 86400).toFixed(1)} days`;
 }
 
+export function bytes(count) {
+  const units = ["kB", "MB", "GB", "TB"];
+  let scaled = count / 1000;
+  for (; scaled >= 1000 && units.length > 1; units.shift()) scaled /= 1000;
+  return `${scaled.toFixed(1)} ${units[0]}`;
+}
+
+export const shortTime = (time) =>
+  time < 1 ? `${Math.round(1000 * time)} ms` : `${time.toFixed(1)} s`;
+export const completeShare = (rounds) =>
+  rounds ? `${Math.round(100 * rounds.complete_share)}%` : "–";
+export const roundTime = (rounds) => rounds ? shortTime(rounds.matching + rounds.reducing) : "–";
+
 // In the order in which peers are first seen, each as far from those before as can be: by the
 // golden angle.
 const hues = new Map();

@@ -1,11 +1,13 @@
-#include "app/web/run_view.hpp"
+#include "web/run_view.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <fmt/format.h>
 
-#include "app/options/mode_option.hpp"
+#include "base/mode_name.hpp"
+#include "web/diagnosis_json.hpp"
+#include "web/metrics.hpp"
 
 namespace moshpit {
 namespace {
@@ -16,6 +18,9 @@ using namespace std::chrono_literals;
 // step a minute is not quiet after five seconds.
 constexpr Duration quiet_at_least = 5s;
 constexpr int quiet_after = 4;  // times what it usually takes
+
+// A supervisor may restart what /healthz calls unhealthy, and an evaluation can take minutes.
+constexpr std::chrono::minutes longest_standstill = 10min;
 
 // A record may be late once; whoever is missing twice has left, or its record has run out.
 constexpr int looks_until_gone = 2;
@@ -35,7 +40,7 @@ std::string_view how(LossReason reason) {
 }  // namespace
 
 void RunView::look(const std::vector<MemberStatus>& members, const Grid& grid,
-                   std::uint64_t newest_step, Time now) {
+                   std::uint64_t newest_step, Time now, const std::vector<MemberStatus>& helpers) {
   if (!began_) began_ = now;
   second_ = seconds(now - *began_);
   grid_ = grid;
@@ -52,12 +57,21 @@ void RunView::look(const std::vector<MemberStatus>& members, const Grid& grid,
   look_for_the_quiet(now);
   forget_those_gone(there);
   keep_moment();
+  helpers_ = helpers;
+  diagnosis_ = diagnose(plan_, grid_, statuses(), helpers_);
+}
+
+std::vector<MemberStatus> RunView::statuses() const {
+  std::vector<MemberStatus> all;
+  for (const auto& [peer, member] : members_) all.push_back(member.status);
+  return all;
 }
 
 void RunView::update(const MemberStatus& status, Time now) {
   const auto [found, is_new] = members_.try_emplace(status.id);
   Member& member = found->second;
   const bool moved = !is_new && status.local_steps != member.status.local_steps;
+  if (is_new || moved || status.step != member.status.step) last_progress_ = second_;
   member.status = status;
   member.steps.reached(status.local_steps, now);
   member.looks_without_it = 0;
@@ -130,14 +144,28 @@ void RunView::thin_out() {
 }
 
 void RunView::tell(const PeerId& peer, std::string kind, const std::string& what) {
-  events_.push_back({second_, std::move(kind), peer, peer.brief() + " " + what});
+  const auto known = members_.find(peer);
+  const std::string who =
+      known != members_.end() ? named(known->second.status).label() : peer.brief();
+  events_.push_back({second_, std::move(kind), peer, who + " " + what});
   if (events_.size() > most_events) events_.pop_front();
 }
 
 std::string RunView::end() const {
   if (!somebody_came_ || !members_.empty()) return "";
-  const bool is_finished = plan_.steps > 0 && step_ >= plan_.steps;
-  return is_finished ? "the run is finished" : "nobody answers any more";
+  return is_finished() ? "the run is finished" : "nobody answers any more";
+}
+
+std::string RunView::standstill() const {
+  if (!somebody_came_ || is_finished()) return "";
+  if (members_.empty()) return end();
+  if (second_ - last_progress_ < seconds(longest_standstill)) return "";
+  return fmt::format("no peer has made a step for {} minutes", longest_standstill.count());
+}
+
+std::string RunView::as_metrics() const {
+  const std::uint64_t step = is_finished() ? plan_.steps : step_;
+  return metrics_text(plan_, step, statuses(), helpers_, diagnosis_);
 }
 
 std::optional<double> RunView::seconds_left() const {
@@ -163,7 +191,10 @@ nlohmann::json RunView::json_of(const Member& member) const {
 
 nlohmann::json RunView::as_json() const {
   nlohmann::json members = nlohmann::json::array();
-  for (const auto& [peer, member] : members_) members.push_back(json_of(member));
+  for (const auto& [peer, member] : members_) {
+    members.push_back(json_of(member));
+    add_member_health(members.back(), member.status, diagnosis_);
+  }
   nlohmann::json moments = nlohmann::json::array();
   for (const Moment& one : moments_) {
     moments.push_back({one.second, one.members, one.least_loss, one.mean_loss, one.largest_loss});
@@ -176,19 +207,21 @@ nlohmann::json RunView::as_json() const {
                       {"sentence", one.sentence}});
   }
   const auto left = seconds_left();
-  return {{"model", plan_.model},
-          {"mode", name_of(plan_.mode)},
-          {"grid", grid_.text()},
-          {"side", grid_.side()},
-          {"dimensions", grid_.dimensions()},
-          {"step", plan_.steps > 0 ? std::min(step_, plan_.steps) : step_},
-          {"steps", plan_.steps},
-          {"second", second_},
-          {"seconds_left", left ? nlohmann::json(*left) : nlohmann::json()},
-          {"end", end()},
-          {"members", members},
-          {"moments", moments},
-          {"events", events}};
+  nlohmann::json run{{"model", plan_.model},
+                     {"mode", name_of(plan_.mode)},
+                     {"grid", grid_.text()},
+                     {"side", grid_.side()},
+                     {"dimensions", grid_.dimensions()},
+                     {"step", plan_.steps > 0 ? std::min(step_, plan_.steps) : step_},
+                     {"steps", plan_.steps},
+                     {"second", second_},
+                     {"seconds_left", left ? nlohmann::json(*left) : nlohmann::json()},
+                     {"end", end()},
+                     {"members", members},
+                     {"moments", moments},
+                     {"events", events}};
+  add_run_health(run, diagnosis_, helpers_);
+  return run;
 }
 
 }  // namespace moshpit

@@ -1,4 +1,4 @@
-#include "app/web/run_view.hpp"
+#include "web/run_view.hpp"
 
 #include <chrono>
 #include <gtest/gtest.h>
@@ -220,6 +220,23 @@ TEST_F(RunViewTest, passes_over_losses_that_are_no_number) {
   work(3);
   EXPECT_TRUE(view.as_json().at("moments").empty());
   EXPECT_EQ(member(1).at("loss").dump(), "null");
+}
+
+TEST_F(RunViewTest, IsUnhealthyOnlyWhileAnUnfinishedRunStandsStill) {
+  work(700);
+  EXPECT_EQ(view.standstill(), "") << "nobody has come yet";
+  join(1);
+  stands_still = peer(1);
+  work(590);
+  EXPECT_EQ(view.standstill(), "");
+  work(20);
+  EXPECT_EQ(view.standstill(), "no peer has made a step for 10 minutes");
+  members.clear();
+  work(2);
+  EXPECT_EQ(view.standstill(), "nobody answers any more");
+  newest_step = 100;
+  work();
+  EXPECT_EQ(view.standstill(), "");
 }
 
 }  // namespace

@@ -1,0 +1,92 @@
+#include "app/commands/health_report.hpp"
+
+#include <array>
+#include <fmt/format.h>
+
+#include "web/diagnosis_json.hpp"
+
+namespace moshpit {
+namespace {
+
+std::string bytes_in_words(std::uint64_t bytes) {
+  constexpr std::array units{"kB", "MB", "GB", "TB"};
+  double amount = static_cast<double>(bytes) / 1000;
+  std::size_t unit = 0;
+  for (; amount >= 1000 && unit + 1 < units.size(); ++unit) amount /= 1000;
+  return fmt::format("{:.1f} {}", amount, units[unit]);
+}
+
+std::string time_in_words(double time) {
+  if (time < 1) return fmt::format("{:.0f} ms", 1000 * time);
+  if (time < 120) return fmt::format("{:.1f} s", time);
+  return time < 7200 ? fmt::format("{:.0f} min", time / 60) : fmt::format("{:.1f} h", time / 3600);
+}
+
+std::string share_in_words(double share) { return fmt::format("{:.0f}%", 100 * share); }
+
+// The name comes last, because its width on a terminal is not known.
+constexpr const char* health_columns = "{:8}  {:11}  {:>8}  {:>8}  {:>10}  {:>9}  {:>9}  {}";
+constexpr const char* helper_columns = "{:8}  {:>9}  {:>9}  {:21}  {}";
+
+std::string health_line(const MemberStatus& member, const Delay& delay) {
+  const PeerHealth& health = member.health;
+  const auto rounds = means_of(health.recent);
+  return fmt::format(health_columns, member.id.brief(), activity_name(health.activity),
+                     rounds ? share_in_words(rounds->complete_share) : "-",
+                     rounds ? time_in_words(rounds->seconds()) : "-",
+                     rounds ? time_in_words(delay.seconds()) : "-",
+                     bytes_in_words(health.bytes_sent), bytes_in_words(health.bytes_received),
+                     health.name);
+}
+
+std::string helper_line(const MemberStatus& helper) {
+  return fmt::format(helper_columns, helper.id.brief(), bytes_in_words(helper.health.bytes_sent),
+                     bytes_in_words(helper.health.bytes_received),
+                     helper.addresses.empty() ? "outbound only" : helper.addresses.front(),
+                     helper.health.name);
+}
+
+std::string rounds_in_words(const std::optional<RoundMeans>& rounds) {
+  if (!rounds) return "none yet";
+  return fmt::format("{} complete; {} to form a group, {} for the all-reduce",
+                     share_in_words(rounds->complete_share), time_in_words(rounds->matching),
+                     time_in_words(rounds->reducing));
+}
+
+std::string checkpoint_in_words(const std::optional<NewestCheckpoint>& newest) {
+  if (!newest) return "none by these peers";
+  return fmt::format("{} ago, of step {}, by {}", time_in_words(newest->age), newest->step,
+                     newest->peer.brief());
+}
+
+std::string agreement_in_words(std::optional<bool> agree) {
+  if (!agree) return "not compared yet";
+  return *agree ? "agree" : "differ";
+}
+
+}  // namespace
+
+std::vector<std::string> health_report(const Diagnosis& diagnosis,
+                                       const std::vector<MemberStatus>& members,
+                                       const std::vector<MemberStatus>& helpers) {
+  std::vector<std::string> lines{
+      "", fmt::format(health_columns, "peer", "activity", "complete", "round", "waited for", "sent",
+                      "received", "name")};
+  for (const MemberStatus& member : members) {
+    lines.push_back(health_line(member, diagnosis.delays.at(member.id)));
+  }
+  if (!helpers.empty()) {
+    lines.emplace_back();
+    lines.push_back(fmt::format(helper_columns, "helper", "sent", "received", "address", "name"));
+  }
+  for (const MemberStatus& helper : helpers) lines.push_back(helper_line(helper));
+  lines.emplace_back();
+  lines.push_back("Waiting for:      " + diagnosis.waiting_for);
+  lines.push_back("Recent rounds:    " + rounds_in_words(diagnosis.rounds));
+  lines.push_back("Replicas:         " + agreement_in_words(diagnosis.replicas_agree));
+  lines.push_back("Last checkpoint:  " + checkpoint_in_words(diagnosis.checkpoint));
+  for (const Finding& finding : diagnosis.findings) lines.push_back("! " + finding.sentence);
+  return lines;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,79 @@
+// Diagnosis: what the members' records say about the run as a whole. The page, /metrics and
+// `moshpit status` all show this one. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "moshpit/peer.hpp"
+
+namespace moshpit {
+
+// The seconds of a recent round for which a member's group waited for it.
+struct Delay {
+  double arrival = 0;   // it came to the group after the others
+  double transfer = 0;  // its data came after the others'
+
+  double seconds() const { return arrival + transfer; }
+};
+
+// Means over some rounds, with times in seconds.
+struct RoundMeans {
+  double complete_share = 0;
+  double matching = 0;
+  double reducing = 0;
+
+  double seconds() const { return matching + reducing; }
+};
+
+struct NamedPeer {
+  PeerId id;
+  std::string name;
+
+  // "gpu-1 (3fa9c2d1)": several peers may have one name.
+  std::string label() const;
+};
+
+struct BrokenPath {
+  NamedPeer from;
+  NamedPeer to;
+  std::string address;
+  bool is_relayed = false;
+};
+
+struct NewestCheckpoint {
+  PeerId peer;
+  std::uint64_t step = 0;
+  double age = 0;  // seconds
+};
+
+struct Finding {
+  std::string kind;  // docs/reference/json.md lists them
+  std::string sentence;
+};
+
+struct Diagnosis {
+  std::string waiting_for;           // completes "The run waits for"
+  std::optional<RoundMeans> rounds;  // the recent ones of all members
+  std::map<PeerId, Delay> delays;    // of every member
+  std::vector<BrokenPath> broken_paths;
+  std::optional<bool> replicas_agree;  // unknown until two members have tried to average
+  std::optional<NewestCheckpoint> checkpoint;
+  std::vector<Finding> findings;
+};
+
+Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,
+                   const std::vector<MemberStatus>& helpers);
+
+NamedPeer named(const MemberStatus& member);
+// Nothing without rounds.
+std::optional<RoundMeans> means_of(const RoundTotals& totals);
+
+// The latest step in which others lost the member; nothing if it has told of a newer one since.
+std::optional<std::uint64_t> lost_in(const MemberStatus& member,
+                                     const std::vector<MemberStatus>& all);
+
+}  // namespace moshpit

@@ -1,0 +1,72 @@
+#include "web/diagnosis_json.hpp"
+
+#include <array>
+#include <nlohmann/json.hpp>
+
+namespace moshpit {
+namespace {
+
+nlohmann::json json_of_rounds(const std::optional<RoundMeans>& means) {
+  if (!means) return nullptr;
+  return {{"complete_share", means->complete_share},
+          {"matching", means->matching},
+          {"reducing", means->reducing}};
+}
+
+nlohmann::json json_of_checkpoint(const std::optional<NewestCheckpoint>& newest) {
+  if (!newest) return nullptr;
+  return {{"peer", newest->peer.text()}, {"step", newest->step}, {"age", newest->age}};
+}
+
+nlohmann::json json_of_helper(const MemberStatus& helper) {
+  return {{"peer", helper.id.text()},
+          {"name", helper.health.name},
+          {"addresses", helper.addresses},
+          {"bytes_sent", helper.health.bytes_sent},
+          {"bytes_received", helper.health.bytes_received}};
+}
+
+}  // namespace
+
+void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
+                    const std::vector<MemberStatus>& helpers) {
+  run["waiting_for"] = diagnosis.waiting_for;
+  run["rounds"] = json_of_rounds(diagnosis.rounds);
+  run["replicas_agree"] = nullptr;
+  if (diagnosis.replicas_agree) run["replicas_agree"] = *diagnosis.replicas_agree;
+  run["checkpoint"] = json_of_checkpoint(diagnosis.checkpoint);
+  for (const char* list : {"unreachable", "findings", "helpers"}) {
+    run[list] = nlohmann::json::array();
+  }
+  for (const BrokenPath& path : diagnosis.broken_paths) {
+    run["unreachable"].push_back({{"from", path.from.id.text()},
+                                  {"to", path.to.id.text()},
+                                  {"address", path.address},
+                                  {"relayed", path.is_relayed}});
+  }
+  for (const Finding& finding : diagnosis.findings) {
+    run["findings"].push_back({{"kind", finding.kind}, {"sentence", finding.sentence}});
+  }
+  for (const MemberStatus& helper : helpers) run["helpers"].push_back(json_of_helper(helper));
+}
+
+void add_member_health(nlohmann::json& object, const MemberStatus& member,
+                       const Diagnosis& diagnosis) {
+  const PeerHealth& health = member.health;
+  const Delay& delay = diagnosis.delays.at(member.id);
+  object["name"] = health.name;
+  object["activity"] = activity_name(health.activity);
+  object["waiting_for"] = health.waiting_for;
+  object["rounds"] = json_of_rounds(means_of(health.recent));
+  object["delay"] = {{"arrival", delay.arrival}, {"transfer", delay.transfer}};
+  object["steps_apart"] = health.steps_apart;
+  object["bytes_sent"] = health.bytes_sent;
+  object["bytes_received"] = health.bytes_received;
+}
+
+const char* activity_name(Activity activity) {
+  constexpr std::array names{"training", "averaging", "downloading", "finishing"};
+  return names.at(static_cast<std::size_t>(activity));
+}
+
+}  // namespace moshpit
