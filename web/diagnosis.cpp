@@ -180,7 +180,7 @@ const MemberStatus* slow_member(const Members& members, const Diagnosis& diagnos
   return is_slow ? &slowest : nullptr;
 }
 
-Finding finding_on_slow(const MemberStatus& member, const Delay& delay) {
+RunFinding finding_on_slow(const MemberStatus& member, const Delay& delay) {
   const char* cause = delay.arrival >= delay.transfer
                           ? "It comes late to its groups: give it a smaller batch or micro-batch."
                           : "Its data arrives late: check its link, or use a smaller codec.";

@@ -50,7 +50,7 @@ struct NewestCheckpoint {
   double age = 0;  // seconds
 };
 
-struct Finding {
+struct RunFinding {
   std::string kind;  // docs/reference/json.md lists them
   std::string sentence;
 };
@@ -62,7 +62,7 @@ struct Diagnosis {
   std::vector<BrokenPath> broken_paths;
   std::optional<bool> replicas_agree;  // unknown until two members have tried to average
   std::optional<NewestCheckpoint> checkpoint;
-  std::vector<Finding> findings;
+  std::vector<RunFinding> findings;
 };
 
 Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,

@@ -44,7 +44,7 @@ void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
                                   {"address", path.address},
                                   {"relayed", path.is_relayed}});
   }
-  for (const Finding& finding : diagnosis.findings) {
+  for (const RunFinding& finding : diagnosis.findings) {
     run["findings"].push_back({{"kind", finding.kind}, {"sentence", finding.sentence}});
   }
   for (const MemberStatus& helper : helpers) run["helpers"].push_back(json_of_helper(helper));

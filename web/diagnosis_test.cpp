@@ -30,7 +30,8 @@ class DiagnosisTest : public ::testing::Test {
   std::string metrics() const { return metrics_text(plan, 30, members, helpers, diagnosis()); }
   std::string findings() const {
     std::string text;
-    for (const Finding& one : diagnosis().findings) text += one.kind + ": " + one.sentence + "\n";
+    for (const RunFinding& one : diagnosis().findings)
+      text += one.kind + ": " + one.sentence + "\n";
     return text;
   }
 

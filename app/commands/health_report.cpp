@@ -85,7 +85,7 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
   lines.push_back("Recent rounds:    " + rounds_in_words(diagnosis.rounds));
   lines.push_back("Replicas:         " + agreement_in_words(diagnosis.replicas_agree));
   lines.push_back("Last checkpoint:  " + checkpoint_in_words(diagnosis.checkpoint));
-  for (const Finding& finding : diagnosis.findings) lines.push_back("! " + finding.sentence);
+  for (const RunFinding& finding : diagnosis.findings) lines.push_back("! " + finding.sentence);
   return lines;
 }
 
