@@ -93,7 +93,7 @@ endif()
 
 # The program as a user meets it: real processes and sockets. They have the machine to themselves,
 # so that another compiler and the sanitizers run those in which it may make a difference.
-set(loopbacks program aliases simulate experiment bench all_reduce address training divergence page invite)
+set(loopbacks program aliases simulate experiment bench all_reduce address training divergence page invite doctor)
 if(MOSHPIT_SANITIZE STREQUAL "thread")
   set(loopbacks training)
 elseif(MOSHPIT_SANITIZE)
@@ -123,6 +123,9 @@ if(NOT MOSHPIT_SANITIZE)
   add_test(NAME nat_helper COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/helper_test.py
            $<TARGET_FILE:moshpit_program>)
   set_tests_properties(nat_helper PROPERTIES TIMEOUT ${patience} RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+  add_test(NAME nat_reachability COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/reachability_test.py
+           $<TARGET_FILE:moshpit_program>)
+  set_tests_properties(nat_reachability PROPERTIES TIMEOUT ${patience} RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
 endif()
 
 if(TARGET moshpit_program_torch)

@@ -162,6 +162,23 @@ TEST(Round, WhoHoldsWhatOthersLackHandsAllOfItOn) {
   }
 }
 
+TEST(Round, AMemberWithoutALinkIsUnreachableAndAFrozenOneIsSilent) {
+  for (const bool has_link : {false, true}) {
+    RoundWorld group(1, 2, 5000);
+    sim::Host& other = group.world.host(1);
+    if (has_link) group.introduce();
+    has_link ? other.freeze() : group.world.cut(group.world.host(0), other);
+    group.begin();
+    ASSERT_TRUE(group.finish(1min));
+    ASSERT_EQ(group.peers[0]->report->lost.size(), 1u);
+    const LostPeer& lost = group.peers[0]->report->lost.front();
+    EXPECT_EQ(lost.reason, has_link ? LossReason::silent : LossReason::unreachable);
+    if (has_link) continue;
+    EXPECT_EQ(lost.sentence, "unreachable at " + other.address().text());
+    EXPECT_EQ(lost.addresses, std::vector{other.address().text()});
+  }
+}
+
 TEST(Round, WhoseFrameIsStillComingIsNotSilent) {
   RoundWorld group(1, 2, 5000);
   introduce(group, [](std::unique_ptr<Link> link, Loop& loop) {

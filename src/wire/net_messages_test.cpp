@@ -90,6 +90,15 @@ TEST(NetMessages, WhatIsSaidOfAddressesIsChecked) {
   EXPECT_FALSE(decode_dial_back_answer(encode(DialBackAnswer{false, too_many})));
 }
 
+TEST(NetMessages, ADialBackNamesAPortAndWhereItSucceeded) {
+  EXPECT_EQ(decode_dial_back_question(encode(DialBackQuestion{{}, {}, 4000}))->port, 4000);
+  const Address address{"2001:db8::7", 4000};
+  EXPECT_EQ(decode_dial_back_answer(encode(DialBackAnswer{true, {}, address}))->reached_at,
+            address);
+  EXPECT_FALSE(decode_dial_back_answer(encode(DialBackAnswer{false, {}, address})));
+  EXPECT_FALSE(decode_dial_back_answer(encode(DialBackAnswer{true, {}, Address{"no host", 1}})));
+}
+
 TEST(NetMessages, NoHelloWithoutItsFields) {
   EXPECT_FALSE(decode_opening({}));
   Hello nowhere = some_hello();

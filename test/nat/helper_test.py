@@ -57,7 +57,7 @@ def end_whole(peers, count):
     return lambda rounds: sum(is_whole(one, peers) for one in rounds[-count:]) == count
 
 
-class BehindNat(unittest.TestCase):
+class HostsTest(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -79,6 +79,8 @@ class BehindNat(unittest.TestCase):
         self.addCleanup(program.kill)
         return program
 
+
+class BehindNat(HostsTest):
     def train_pair(self, hosts, invite):
         words = ("run", "--hidden", "32", "--steps", "3000", "--min-peers", "2")
         pair = [self.start(host, invite, *words) for host in hosts]

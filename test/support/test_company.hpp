@@ -38,9 +38,9 @@ inline std::vector<float> values_of(std::uint64_t elements, float first) {
 // What runs on a host.
 class Member {
  public:
-  explicit Member(sim::Host& host)
+  explicit Member(sim::Host& host, Membership own = membership())
       : loop_(host.loop()),
-        participant(host.loop(), host.transport(), host.credentials(), membership()),
+        participant(host.loop(), host.transport(), host.credentials(), std::move(own)),
         tasks_(host.loop()) {}
 
   void join(Application application, Duration patience) {
