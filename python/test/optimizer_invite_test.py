@@ -11,6 +11,7 @@ import unittest
 from unittest import mock
 
 import moshpit
+from moshpit.monitor import Monitor
 from optimizer_runs import TIMEOUT, OptimizerRuns, batch_of, small_model, step, weights, wrap
 from page_test import get
 
@@ -82,6 +83,27 @@ class PremadeInvite(OptimizerRuns):
         self.assertGreaterEqual(optimizer.steps_done, 12)
         with self.assertRaisesRegex(moshpit.Error, "period is 4 and not 2"):
             self.wrap(small_model(), period=2, **options)
+
+    def test_a_watch_only_invite_admits_only_an_observer(self):
+        peer = moshpit.Peer.start_run(moshpit.RunPlan(elements=2))
+        command = [sys.executable, "-m", "moshpit", "invite", "watch-only", peer.invite()]
+        invite = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+        self.assert_error("invalid_argument", "watch-only", wrap, small_model(), run=invite)
+        self.assert_error("invalid_argument", "watch-only", moshpit.Peer.join_run, invite)
+        watcher = moshpit.Peer.join_run(invite, observer=True)
+        self.assertEqual((watcher.plan.elements, watcher.invite()), (2, invite.strip()))
+        self.assertEqual(peer.snapshot().connected, [])
+
+    def test_a_partition_and_its_healing_are_logged_once(self):
+        peer = mock.Mock(**{"has_left.return_value": False, "members.return_value": []})
+        with mock.patch("threading.Thread"):
+            monitor = Monitor(peer)
+        monitor.waits_since = None
+        with self.assertLogs("moshpit") as logs:
+            for message in ("", "split", "split", "healed", "healed"):
+                peer.snapshot().partition = message
+                monitor._tick()
+        self.assertEqual([record.getMessage() for record in logs.records], ["split", "healed"])
 
     def test_a_wait_is_logged_and_can_be_interrupted(self):
         with mock.patch("moshpit.arrival.logger.info") as info:
