@@ -3,6 +3,9 @@
 
 mypy skips tests. A linter that is not installed fails the run. With paths as arguments, only
 those files are checked.
+
+Most of clang-tidy's checks spend their time in the system headers, so they run once for all files
+of a folder. The checks that look only at the main file run on each file alone.
 """
 
 import os
@@ -11,8 +14,11 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
+from typing import Callable
 
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = ROOT / "build" / "linters" / "bin"
@@ -27,9 +33,17 @@ COMPILER_FLAGS = [
     "-isystem", sysconfig.get_path("include"),
 ]
 
-# LibTorch's headers take clang minutes, so the files that need them are checked as one unit. clang
-# cannot compile those headers as C++20, so only the checks count there, and not compiler errors.
-LIBTORCH_UNIT = "build/lint_libtorch.cpp"
+COMPILER_ERROR = "clang-diagnostic-error"
+
+ANALYZER = "clang-analyzer-"
+USING_CHECK = "misc-unused-using-decls"
+
+# The analyzer needs seconds to parse these for each file. From so many files on, it saves time to
+# precompile them.
+COMMON_HEADERS = ["algorithm", "chrono", "coroutine", "deque", "filesystem", "functional", "map",
+                  "memory", "optional", "set", "span", "string", "variant", "vector",
+                  "fmt/format.h", "gtest/gtest.h"]
+WORTH_PRECOMPILING = 6
 
 
 def new_files() -> list[str]:
@@ -63,22 +77,82 @@ def needs_libtorch(path: str) -> bool:
     return "torch" in Path(path).parts[:-1]
 
 
-def clang_tidy_commands(paths: list[str]) -> list[list[str]]:
-    """A header is checked as part of the sources that include it, or else on its own."""
+def unit_of(name: str) -> tuple[str, ...]:
+    """Files with the same result are one translation unit. Sources are grouped as in the build."""
+    path = Path(name)
+    if needs_libtorch(name):
+        return ("LibTorch",)  # its headers take clang minutes
+    if path.suffix == ".hpp":
+        return (path.parts[0], "headers")
+    if re.search(r"^int main\(", (ROOT / path).read_text(), re.MULTILINE):
+        return (name,)
+    lines = (ROOT / "cmake" / "unity_groups.txt").read_text().splitlines()
+    group = [one for one in lines if one.startswith(f"{path.parent}:") and path.stem in one.split()]
+    return (str(path.parent), "tests" if path.stem.endswith("_test") else "sources", *group)
+
+
+def units_of(paths: list[str]) -> list[list[str]]:
+    units: dict[tuple[str, ...], list[str]] = {}
+    for path in sorted(set(paths)):
+        units.setdefault(unit_of(path), []).append(path)
+    return sorted(units.values(), key=lambda unit: not needs_libtorch(unit[0]))  # longest first
+
+
+def clang_tidy(path: str, files: list[str], checks: list[str], flags: list[str]) -> tuple[int, str]:
+    """`checks` amends the list in .clang-tidy. Findings are reported in all of `files`."""
+    header_filter = "|".join(f"(^|/){re.escape(name)}$" for name in files)
+    return run([tool("clang-tidy-14"), "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
+                f"--checks={','.join(checks)}", f"--header-filter={header_filter}", path, "--",
+                *COMPILER_FLAGS, *flags])
+
+
+def unit_passes(unit: list[str], files: list[str]) -> bool:
+    with tempfile.NamedTemporaryFile("w", suffix=".cpp") as main_file:
+        main_file.writelines(f'#include "{path}"  // NOLINT\n' for path in unit)
+        main_file.flush()
+        status, output = clang_tidy(main_file.name, files, [f"-{ANALYZER}*"], [])
+    findings = re.findall(r"^(.*: error: .*)\[([\w.,-]+)\]$", output, re.MULTILINE)
+    errors = [text for text, check in findings if check == COMPILER_ERROR]
+    # clang cannot compile LibTorch's headers as C++20, so compiler errors do not count there.
+    if needs_libtorch(unit[0]):
+        return report(0 if status == 1 and 0 < len(errors) == len(findings) else status, output)
+    if not errors or len(unit) == 1:
+        return report(status, output)
+    print(f"Checking {len(unit)} files one by one, because together: {errors[0]}", flush=True)
+    results = [unit_passes([path], files) for path in unit]
+    return all(results)
+
+
+def file_passes(path: str, files: list[str], checks: list[str], flags: list[str]) -> bool:
+    if not re.search(r"\busing (?!namespace )[^=;]+;", (ROOT / path).read_text()):
+        checks = [check for check in checks if check != USING_CHECK]  # saves a walk of all headers
+    return report(*clang_tidy(path, files, ["-*", *checks], flags))
+
+
+def main_file_checks() -> list[str]:
+    _, listing = run([tool("clang-tidy-14"), "--list-checks"])
+    return [name for name in listing.split() if name.startswith((ANALYZER, USING_CHECK))]
+
+
+def precompile(folder: str) -> list[str]:
+    """Returns the flags that load the common headers."""
+    header = Path(folder, "common.hpp")
+    header.write_text("".join(f"#include <{name}>\n" for name in COMMON_HEADERS))
+    subprocess.run([tool("clang++-14"), *COMPILER_FLAGS, "-xc++-header", header,
+                    "-fpch-instantiate-templates", "-o", f"{header}.pch"], cwd=ROOT, check=True)
+    return ["-include-pch", f"{header}.pch"]
+
+
+def clang_tidy_jobs(paths: list[str], folder: str) -> list[Callable[[], bool]]:
+    """A header is checked as part of the sources that include it, or else like a source."""
     files = [path for path in paths if path.endswith((".cpp", ".hpp"))]
-    sources = [path for path in files if path.endswith(".cpp")]
-    text = "".join((ROOT / path).read_text() for path in sources)
-    units = [path for path in files if f'"{re.sub("^(src|include)/", "", path)}"' not in text]
-    together = [path for path in units if needs_libtorch(path)]
-    units = [path for path in units if not needs_libtorch(path)]
-    if together:
-        lines = (f'#include "{path}"  // NOLINT\n' for path in together)
-        (ROOT / LIBTORCH_UNIT).write_text("".join(lines))
-        units.insert(0, LIBTORCH_UNIT)
-    header_filter = "|".join(f"(^|/){re.escape(path)}$" for path in files)
-    start = [tool("clang-tidy-14"), "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
-             f"--header-filter={header_filter}"]
-    return [[*start, path, "--", *COMPILER_FLAGS] for path in units]
+    text = "".join((ROOT / path).read_text() for path in files if path.endswith(".cpp"))
+    chosen = [path for path in files if f'"{re.sub("^(src|include)/", "", path)}"' not in text]
+    alone = [path for path in chosen if not needs_libtorch(path)]
+    checks = main_file_checks()
+    flags = precompile(folder) if len(alone) >= WORTH_PRECOMPILING else []
+    return [*(partial(unit_passes, unit, files) for unit in units_of(chosen)),
+            *(partial(file_passes, path, files, checks, flags) for path in alone)]
 
 
 def python_commands(paths: list[str]) -> list[list[str]]:
@@ -93,22 +167,26 @@ def python_commands(paths: list[str]) -> list[list[str]]:
     return [start + chosen for start, chosen in ((ruff, files), (mypy, sources)) if chosen]
 
 
-def passes(command: list[str]) -> bool:
+def run(command: list[str]) -> tuple[int, str]:
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    is_clean = result.returncode == 0
-    if LIBTORCH_UNIT in command and result.returncode == 1:
-        checks = set(re.findall(r": error: .*\[([\w.,-]+)\]$", result.stdout, re.MULTILINE))
-        is_clean = checks == {"clang-diagnostic-error"}
-    if not is_clean:
-        print(result.stdout + result.stderr, flush=True)
-    return is_clean
+    return result.returncode, result.stdout + result.stderr
+
+
+def report(status: int, output: str) -> bool:
+    if status != 0:
+        print(output, flush=True)
+    return status == 0
+
+
+def passes(command: list[str]) -> bool:
+    return report(*run(command))
 
 
 def main() -> int:
     paths = sys.argv[1:] or new_files()
-    commands = python_commands(paths) + clang_tidy_commands(paths)
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
-        results = list(pool.map(passes, commands))
+    jobs: list[Callable[[], bool]] = [partial(passes, one) for one in python_commands(paths)]
+    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
+        results = list(pool.map(lambda job: job(), jobs + clang_tidy_jobs(paths, folder)))
     print(f"{len(results)} linter runs, {results.count(False)} with findings")
     return 0 if all(results) else 1
 
