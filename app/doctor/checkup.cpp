@@ -24,13 +24,17 @@ constexpr Duration doctor_leaves_within = std::chrono::seconds(1);
 // A peer's transport on a loop that the calling thread runs.
 class Stage {
  public:
-  explicit Stage(BandwidthLimit limit) : identity_(Identity::ephemeral()), bandwidth_(limit) {}
+  Stage(BandwidthLimit limit, Bytes watch_secret)
+      : identity_(Identity::ephemeral()),
+        bandwidth_(limit),
+        watch_secret_(std::move(watch_secret)) {}
 
   // Requires: the options have been checked.
   Result<void> listen(const PeerOptions& options) {
     const auto at = listening_address(options);
     if (!at) return at.error();
-    auto opened = TcpTransport::listen(loop_, identity_, *at, Cover::encrypted, bandwidth_);
+    auto opened =
+        TcpTransport::listen(loop_, identity_, *at, Cover::encrypted, bandwidth_, watch_secret_);
     if (!opened) return opened.error();
     transport_ = *std::move(opened);
     const auto advertised = advertised_address(options, *at);
@@ -64,6 +68,7 @@ class Stage {
   RealLoop loop_;
   Identity identity_;
   Bandwidth bandwidth_;
+  Bytes watch_secret_;
   std::unique_ptr<TcpTransport> transport_;
 };
 
@@ -108,7 +113,7 @@ Result<Checkup> check_up(const std::optional<Invite>& invite, PeerOptions option
     checkup.cannot_start = usable.error();
     return checkup;
   }
-  Stage stage(options.bandwidth);
+  Stage stage(options.bandwidth, invite ? watch_only_invite(*invite).secret : Bytes());
   const bool is_told_where = !options.listen.empty() || !options.advertise.empty();
   if (!invite && !is_told_where) return checkup;
   const auto listens =

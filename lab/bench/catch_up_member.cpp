@@ -93,8 +93,9 @@ int run_liar(const BenchCatchUpMember& part) {
   RealLoop loop;
   const Identity identity = Identity::ephemeral();
   Bandwidth bandwidth(part.bench.peer.bandwidth);
-  auto transport = TcpTransport::listen(loop, identity, Address::parse("127.0.0.1:0").value(),
-                                        Cover::encrypted, bandwidth);
+  auto transport =
+      TcpTransport::listen(loop, identity, Address::parse("127.0.0.1:0").value(), Cover::encrypted,
+                           bandwidth, watch_only_invite(*invite).secret);
   if (!transport) return output.fail(transport.error());
   HashedState state(state_values(part.bench));
   std::optional<LyingDonor> donor(std::in_place, loop.loop(), **transport, identity,

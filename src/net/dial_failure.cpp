@@ -12,6 +12,7 @@ DialFailure dial_failure_of(const Error& error) {
   const auto is = [&says](std::errc code) { return says(std::make_error_code(code).message()); };
   if (error.code() == ErrorCode::incompatible) return DialFailure::version;
   if (error.code() == ErrorCode::invalid_argument) return DialFailure::itself;
+  if (says(strangers_are_refused)) return DialFailure::wrong_secret;
   if (says(tls_is_rejected) || says(handshake_is_unanswered)) return DialFailure::not_a_peer;
   if (error.code() == ErrorCode::refused) return DialFailure::wrong_secret;
   if (says(name_is_unknown)) return DialFailure::name;

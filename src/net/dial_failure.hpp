@@ -25,6 +25,9 @@ inline constexpr std::string_view name_is_unknown = "the host name cannot be res
 inline constexpr std::string_view connecting_timed_out = "the connection timed out";
 inline constexpr std::string_view handshake_is_unanswered =
     "it accepted the connection but did not answer the handshake";
+inline constexpr std::string_view strangers_are_refused =
+    "it does not recognize this peer's invite, and is refusing a flood of such connections; ask "
+    "for a fresh invite";
 inline constexpr std::string_view tls_is_rejected = "Rejected the connection to ";
 
 // Requires: the error is from Network::connect_to(), at a peer whose key nobody else has.

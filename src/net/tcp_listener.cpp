@@ -156,11 +156,12 @@ void TcpListener::welcome(tcp::socket socket) {
 
 // When strangers fill the house, the one that has been silent longest goes, of the address that has
 // most of them: a peer proves its key within a few round trips, and a flood comes from somewhere.
+// Guests with a pass go last.
 void TcpListener::turn_one_out() {
   std::map<asio::ip::address, std::size_t> from;
   for (const Guest* guest : guests_) ++from[guest->address];
   const auto oldest = std::ranges::max_element(guests_, {}, [&](const Guest* guest) {
-    return from[guest->address];
+    return guest->has_pass ? 0 : from[guest->address];
   });  // the first of equals
   (*oldest)->stream.close();
   guests_.erase(oldest);
@@ -172,8 +173,17 @@ Task<> TcpListener::admit(tcp::socket socket) {
   const asio::ip::address address = socket.remote_endpoint(gone).address();
   TlsSession session(terms_.tls, TlsRole::listener, std::nullopt);
   Guest guest(*this, address, TlsStream(loop_, std::move(socket), std::move(session)));
+  guard(guest);
   const auto proven = co_await guest.stream.shake_hands(deadline);
   if (proven) hand_out(std::move(guest.stream));
+}
+
+void TcpListener::guard(Guest& guest) {
+  guest.stream.session().ask_first([this, &guest](std::optional<std::uint64_t> pass) {
+    const HandshakeGate::Verdict verdict = gate_.judge(pass, loop_.now());
+    guest.has_pass = verdict == HandshakeGate::Verdict::member;
+    return verdict != HandshakeGate::Verdict::refused;
+  });
 }
 
 void TcpListener::hand_out(TlsStream stream) {

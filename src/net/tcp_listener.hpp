@@ -11,6 +11,7 @@
 #include "base/address.hpp"
 #include "loop/mailbox.hpp"
 #include "loop/task_group.hpp"
+#include "net/handshake_gate.hpp"
 #include "net/tcp_link.hpp"
 #include "net/tls_stream.hpp"
 #include "net/transport.hpp"
@@ -42,6 +43,7 @@ class TcpListener {
     TcpListener& listener;
     asio::ip::address address;
     TlsStream stream;
+    bool has_pass = false;
   };
 
   Task<> accept_loop();
@@ -49,6 +51,7 @@ class TcpListener {
   void welcome(asio::ip::tcp::socket socket);
   void turn_one_out();
   Task<> admit(asio::ip::tcp::socket socket);
+  void guard(Guest& guest);
   void hand_out(TlsStream stream);
 
   Loop& loop_;
@@ -57,6 +60,7 @@ class TcpListener {
   std::uint16_t port_;
   Mailbox<std::unique_ptr<Link>> links_;
   std::vector<Guest*> guests_;  // the oldest first
+  HandshakeGate gate_;
   TaskGroup accepting_;
   TaskGroup admissions_;
 };

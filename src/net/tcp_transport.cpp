@@ -11,10 +11,11 @@ namespace moshpit {
 
 class TcpTransport::State {
  public:
-  State(RealLoop& real_loop, const Identity& identity, Cover cover, Bandwidth& bandwidth)
+  State(RealLoop& real_loop, const Identity& identity, Cover cover, Bandwidth& bandwidth,
+        ByteView secret)
       : loop(real_loop.loop()),
         context(real_loop.context()),
-        terms{TlsContext(identity, cover), real_loop, bandwidth} {}
+        terms{TlsContext(identity, cover, secret), real_loop, bandwidth} {}
 
   Loop& loop;
   asio::io_context& context;
@@ -29,8 +30,8 @@ class TcpTransport::State {
 
 Result<std::unique_ptr<TcpTransport>> TcpTransport::listen(RealLoop& loop, const Identity& identity,
                                                            std::optional<Address> at, Cover cover,
-                                                           Bandwidth& bandwidth) {
-  auto state = std::make_unique<State>(loop, identity, cover, bandwidth);
+                                                           Bandwidth& bandwidth, ByteView secret) {
+  auto state = std::make_unique<State>(loop, identity, cover, bandwidth, secret);
   if (at) {
     Result<asio::ip::tcp::acceptor> acceptor = listen_at(state->context, *at);
     if (!acceptor) return acceptor.error();

@@ -24,10 +24,12 @@ class TcpTransport final : public Transport {
  public:
   // Listens at `at`, a number or a name; port 0 takes any free port; without an address nobody can
   // dial this peer. Errors: address_in_use, invalid_argument if the host is not of this machine,
-  // io. Requires: the bandwidth, which all links share, outlives them.
+  // io. Requires: the bandwidth, which all links share, outlives them. Handshakes of dialers that
+  // do not know `secret` are rate-limited (handshake_gate.hpp). It is the run's watch secret, which
+  // the holders of every kind of invite know.
   static Result<std::unique_ptr<TcpTransport>> listen(RealLoop& loop, const Identity& identity,
                                                       std::optional<Address> at, Cover cover,
-                                                      Bandwidth& bandwidth);
+                                                      Bandwidth& bandwidth, ByteView secret);
   ~TcpTransport() override;
 
   // addresses() begins with this one from now on. Requires: it listens.

@@ -162,7 +162,7 @@ TEST_F(TcpTransportTest, APortInUseIsSaidInOneSentence) {
   TcpPeer bob(stage_);
   const Identity identity = Identity::ephemeral();
   const auto second = TcpTransport::listen(stage_.real(), identity, bob.address(), Cover::encrypted,
-                                           stage_.unlimited());
+                                           stage_.unlimited(), {});
   ASSERT_FALSE(second.ok());
   EXPECT_EQ(second.error().code(), ErrorCode::address_in_use);
   EXPECT_NE(second.error().message().find(bob.address().text()), std::string::npos);
@@ -174,7 +174,7 @@ TEST_F(TcpTransportTest, AnAddressOfAnotherMachineCannotBeListenedAt) {
   // The last one is a name of ::1, as many a machine's own name is of 127.0.1.1.
   for (const char* host : {"203.0.113.9", "no-such-name.invalid", "ip6-loopback"}) {
     const auto transport = TcpTransport::listen(stage_.real(), identity, Address{host, 0},
-                                                Cover::encrypted, stage_.unlimited());
+                                                Cover::encrypted, stage_.unlimited(), {});
     ASSERT_FALSE(transport.ok());
     EXPECT_EQ(transport.error().code(), ErrorCode::invalid_argument) << host;
   }

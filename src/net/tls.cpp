@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "net/dial_failure.hpp"
 #include "net/identity.hpp"
 
 namespace moshpit {
@@ -33,6 +34,9 @@ constexpr const char* cipher_suites = "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1
 
 constexpr std::string_view binding_label = "EXPORTER-moshpit-link";
 constexpr std::size_t binding_size = 32;
+
+// From the range that RFC 8446 leaves to private use.
+constexpr unsigned int pass_extension = 0xff6d;
 
 // What the two sides must agree on in the handshake (ALPN, RFC 7301), in its form: a length and the
 // name.
@@ -93,6 +97,9 @@ struct TlsSession::Handshake {
   std::optional<PeerId> shown;
   Digest dialler_secret{};  // what each side's records will be sealed with
   Digest listener_secret{};
+  Digest pass_key{};
+  Digest own_pass{};
+  Gate may_answer;
   std::unique_ptr<SSL, Release> ssl;
 
   ~Handshake() {
@@ -112,6 +119,39 @@ struct TlsSession::Handshake {
     if (handshake.good()) return 1;
     X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
     return 0;
+  }
+
+  static int add_pass(SSL* ssl, unsigned int, unsigned int, const unsigned char** pass,
+                      std::size_t* size, X509*, std::size_t, int*, void*) {
+    Handshake& handshake = of(ssl);
+    std::array<unsigned char, SSL3_RANDOM_SIZE> random{};
+    SSL_get_client_random(ssl, random.data(), random.size());
+    handshake.own_pass = hmac_sha256(handshake.pass_key, std::as_bytes(std::span(random)));
+    *pass = reinterpret_cast<const unsigned char*>(handshake.own_pass.data());
+    *size = handshake.own_pass.size();
+    return 1;
+  }
+
+  std::optional<std::uint64_t> valid_pass() const {
+    const unsigned char* pass = nullptr;
+    std::size_t size = 0;
+    const bool has_one = SSL_client_hello_get0_ext(ssl.get(), pass_extension, &pass, &size) == 1;
+    if (!has_one || size != sizeof(Digest)) return std::nullopt;
+    const unsigned char* random = nullptr;
+    const std::size_t random_size = SSL_client_hello_get0_random(ssl.get(), &random);
+    const Digest right = hmac_sha256(pass_key, std::as_bytes(std::span(random, random_size)));
+    if (CRYPTO_memcmp(pass, right.data(), size) != 0) return std::nullopt;
+    return read_little_endian<std::uint64_t>(right);
+  }
+
+  // OpenSSL calls this before any public-key operation.
+  static int check_pass(SSL* ssl, int* alert_to_send, void*) {
+    const Handshake& handshake = of(ssl);
+    if (!handshake.may_answer || handshake.may_answer(handshake.valid_pass())) {
+      return SSL_CLIENT_HELLO_SUCCESS;
+    }
+    *alert_to_send = SSL_AD_ACCESS_DENIED;
+    return SSL_CLIENT_HELLO_ERROR;
   }
 
   // The listener's choice among the dialler's protocols: its own or none.
@@ -143,8 +183,10 @@ struct TlsSession::Handshake {
 
 void TlsContext::Release::operator()(ssl_ctx_st* context) const { SSL_CTX_free(context); }
 
-TlsContext::TlsContext(const Identity& identity, Cover cover)
-    : context_(SSL_CTX_new(TLS_method())), cover_(cover) {
+TlsContext::TlsContext(const Identity& identity, Cover cover, ByteView secret)
+    : context_(SSL_CTX_new(TLS_method())),
+      cover_(cover),
+      pass_key_(Hasher().add(as_bytes("handshake pass")).add(secret).digest()) {
   SSL_CTX* context = context_.get();
   MOSHPIT_ASSERT(context);  // fails only without memory
   bool done = SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1;
@@ -159,7 +201,11 @@ TlsContext::TlsContext(const Identity& identity, Cover cover)
   done = done && SSL_CTX_set_alpn_protos(
                      context, reinterpret_cast<const unsigned char*>(protocol.data()),
                      static_cast<unsigned int>(protocol.size())) == 0;  // here 0 is success
+  done = done && SSL_CTX_add_custom_ext(context, pass_extension, SSL_EXT_CLIENT_HELLO,
+                                        TlsSession::Handshake::add_pass, nullptr, nullptr, nullptr,
+                                        nullptr) == 1;
   MOSHPIT_ASSERT(done);
+  SSL_CTX_set_client_hello_cb(context, TlsSession::Handshake::check_pass, nullptr);
   SSL_CTX_set_alpn_select_cb(context, TlsSession::Handshake::choose, nullptr);
   SSL_CTX_set_keylog_callback(context, TlsSession::Handshake::hear);
   SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -170,7 +216,7 @@ TlsContext::TlsContext(const Identity& identity, Cover cover)
 }
 
 TlsContext::TlsContext(const TlsContext& other)
-    : context_(other.context_.get()), cover_(other.cover_) {
+    : context_(other.context_.get()), cover_(other.cover_), pass_key_(other.pass_key_) {
   SSL_CTX_up_ref(context_.get());
 }
 
@@ -179,6 +225,7 @@ TlsSession::TlsSession(const TlsContext& context, TlsRole role, std::optional<Pe
     : cover_(context.cover_), role_(role), handshake_(std::make_unique<Handshake>()) {
   handshake_->cover = cover_;
   handshake_->expected = expected;
+  handshake_->pass_key = context.pass_key_;
   handshake_->ssl.reset(SSL_new(context.context_.get()));
   SSL* ssl = handshake_->ssl.get();
   BIO* in = BIO_new(BIO_s_mem());
@@ -198,6 +245,8 @@ TlsSession::TlsSession(const TlsContext& context, TlsRole role, std::optional<Pe
 TlsSession::TlsSession(TlsSession&& other) noexcept = default;
 TlsSession& TlsSession::operator=(TlsSession&& other) noexcept = default;
 TlsSession::~TlsSession() = default;
+
+void TlsSession::ask_first(Gate may_answer) { handshake_->may_answer = std::move(may_answer); }
 
 bool TlsSession::is_bare() const { return state_ == State::open && cover_ == Cover::plaintext; }
 
@@ -287,6 +336,8 @@ void TlsSession::explain_failure(int returned) {
          handshake_->expected->brief() + ": the address is out of date");
   } else if (is_about_protocols(error)) {
     fail(covers_differ);
+  } else if (ERR_GET_REASON(error) == SSL_R_TLSV1_ALERT_ACCESS_DENIED) {
+    fail(std::string(strangers_are_refused));
   } else {
     fail(no_peer(reason ? reason : "it closed the connection"));
   }

@@ -5,9 +5,15 @@
 // authority is asked. Nothing is resumed: no tickets, no early data. A peer that does anything else
 // fails the session and nothing more. A TlsContext is what all sessions of one identity share. One
 // thread at a time; but while one writes, another may read.
+//
+// A dialer's ClientHello carries a pass in a private extension: an HMAC of its random bytes under a
+// key from the run's secret. The pass admits nobody. It lets a listener tell members from strangers
+// before it spends time on a key exchange.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -32,7 +38,8 @@ enum class Cover { encrypted, plaintext };
 
 class TlsContext {
  public:
-  explicit TlsContext(const Identity& identity, Cover cover = Cover::encrypted);
+  explicit TlsContext(const Identity& identity, Cover cover = Cover::encrypted,
+                      ByteView secret = {});
   TlsContext(const TlsContext& other);
   TlsContext& operator=(const TlsContext&) = delete;
 
@@ -43,6 +50,7 @@ class TlsContext {
   };
   std::unique_ptr<ssl_ctx_st, Release> context_;
   Cover cover_;
+  Digest pass_key_;
 };
 
 enum class TlsRole { dialler, listener };
@@ -56,6 +64,12 @@ class TlsSession {
   TlsSession(TlsSession&& other) noexcept;
   TlsSession& operator=(TlsSession&& other) noexcept;
   ~TlsSession();
+
+  // A listener calls `may_answer` when it has read a ClientHello, and fails the session if that
+  // returns false. The argument identifies the dialer's pass, and is empty without a valid one.
+  // Requires: state() == handshaking.
+  using Gate = std::function<bool(std::optional<std::uint64_t> pass)>;
+  void ask_first(Gate may_answer);
 
   enum class State { handshaking, open, closed, failed };
   State state() const { return state_; }

@@ -68,7 +68,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
   std::unique_ptr<Door> door(new Door(*std::move(identity), invite, options.bandwidth));
   auto transport = TcpTransport::listen(door->loop_, door->identity_, *listen,
                                         options.plaintext ? Cover::plaintext : Cover::encrypted,
-                                        door->bandwidth_);
+                                        door->bandwidth_, watch_only_invite(invite).secret);
   if (!transport) return transport.error();
   door->transport_ = *std::move(transport);
   if (*advertised) door->transport_->advertise(**std::move(advertised));

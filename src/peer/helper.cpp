@@ -21,12 +21,13 @@ namespace moshpit {
 struct Helper::Parts {
   explicit Parts(BandwidthLimit limit) : bandwidth(limit) {}
 
-  Result<void> listen(const PeerOptions& options) {
+  Result<void> listen(const Invite& invite, const PeerOptions& options) {
     const auto address = listening_address(options);
     if (!address) return address.error();
     const auto advertised = advertised_address(options, *address);
     if (!advertised) return advertised.error();
-    auto opened = TcpTransport::listen(loop, identity, *address, Cover::encrypted, bandwidth);
+    auto opened = TcpTransport::listen(loop, identity, *address, Cover::encrypted, bandwidth,
+                                       watch_only_invite(invite).secret);
     if (!opened) return opened.error();
     transport = *std::move(opened);
     if (*advertised) transport->advertise(**advertised);
@@ -39,10 +40,10 @@ struct Helper::Parts {
     const auto ports = is_premade(invite) ? meeting_ports(options, invite) : MeetingPorts();
     for (const MeetingPort& port : ports) {
       options.listen = port.listen;
-      if (listen(options)) return {};
+      if (listen(invite, options)) return {};
     }
     options.listen = ports.empty() ? fallback : ports.front().listen;
-    return listen(options);
+    return listen(invite, options);
   }
 
   void advertise(const Address& address) const {

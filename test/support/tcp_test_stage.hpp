@@ -73,7 +73,7 @@ class TcpPeer {
       : TcpPeer(stage, std::move(at), cover, stage.unlimited()) {}
   TcpPeer(TcpStage& stage, std::optional<Address> at, Cover cover, Bandwidth& bandwidth)
       : stage_(stage), came_(stage.loop()), tasks_(stage.loop()) {
-    auto transport = TcpTransport::listen(stage.real(), identity_, at, cover, bandwidth);
+    auto transport = TcpTransport::listen(stage.real(), identity_, at, cover, bandwidth, {});
     EXPECT_TRUE(transport.ok()) << transport.error().message();
     transport_ = std::move(transport).value();
     tasks_.spawn(accept_all());
