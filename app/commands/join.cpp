@@ -9,6 +9,7 @@
 #include "app/commands/given_invite.hpp"
 #include "app/options/help.hpp"
 #include "app/options/layers.hpp"
+#include "app/options/settings_file.hpp"
 #include "app/system/folder_lock.hpp"
 #include "app/training/way_back.hpp"
 
@@ -63,7 +64,7 @@ int take_part_in(const JoinOptions& options) {
   const Output output(options.participation.json);
   const Interrupt interrupt;
   // Without an invite before it, RUN.toml is the first argument. Layers has read it already.
-  const std::string argument = options.invite.ends_with(".toml") ? "" : options.invite;
+  const std::string argument = names_a_config_file(options.invite) ? "" : options.invite;
   auto invite = required_invite(argument, options.participation.invite_file);
   if (!invite) return output.fail(invite.error());
   if (const auto allowed = check_full_access(*invite); !allowed)

@@ -182,9 +182,6 @@ int take_part(Peer& peer, Assignment assignment, const ParticipationOptions& opt
   if (assignment.learner) {
     const auto problem = check_files(options.training, peer, peer.newest_step());
     if (problem) return output.fail(*problem);
-    for (const std::string& warning : data_warnings(assignment.settings, options.training.data)) {
-      output.warn(warning);
-    }
   }
   const Invite invite = peer.invite();
   output.event({{"event", "member"},
@@ -193,6 +190,11 @@ int take_part(Peer& peer, Assignment assignment, const ParticipationOptions& opt
                 {"addresses", peer.snapshot().addresses},
                 {"step", peer.snapshot().step},
                 {"started", peer.started_the_run()}});
+  if (assignment.learner) {  // after the event above, which scripts expect first
+    for (const std::string& warning : data_warnings(assignment.settings, options.training.data)) {
+      output.warn(warning);
+    }
+  }
   Isolation isolation(peer, output);
   isolation.look();
   // The user has a pre-made invite already, and a scheduler's log is no place for a password.

@@ -195,8 +195,6 @@ int start_run(RunOptions options) {
     return output.fail(become_torch_program());
   auto invite = invite_to_run_with(options);
   if (!invite) return output.fail(invite.error());
-  const auto allowed = *invite ? check_full_access(**invite) : Result<void>();
-  if (!allowed) return output.fail(allowed.error());
   const PeerOptions& peer = options.participation.peer;
   if (!*invite && peer.outbound_only && peer.advertise.empty()) {
     return output.fail(
@@ -225,8 +223,9 @@ Result<std::optional<Invite>> invite_to_run_with(const RunOptions& options) {
   auto invite = given_invite("", options.participation.invite_file);
   if (!invite) return invite;
   const std::optional<Invite>& given = *invite;
-  const bool is_of_the_stopped_run = given && !is_premade(*given) && !options.resume.empty();
-  return is_of_the_stopped_run ? std::optional<Invite>() : given;
+  if (!given || (!is_premade(*given) && !options.resume.empty())) return std::optional<Invite>();
+  if (const auto allowed = check_full_access(*given); !allowed) return allowed.error();
+  return given;
 }
 
 int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,

@@ -65,7 +65,7 @@ bool names(const std::string& argument, const std::string& option) {
 
 // Of options, which needs no --config before it.
 bool is_file(const std::string& argument) {
-  return !argument.starts_with("-") && argument.ends_with(".toml");
+  return !argument.starts_with("-") && names_a_config_file(argument);
 }
 
 // The innermost subcommand that the arguments begin with, and how many of them name it.
@@ -178,10 +178,11 @@ Layer in_file(const CLI::App& program, const std::string& file) {
 
 void declare_layers(CLI::App& command, std::string& file) {
   const auto complaint = [](const std::string& name) {
-    return name.ends_with(".toml") ? ""
-                                   : "'" + name +
-                                         "' is an unexpected argument. Check the option before it; "
-                                         "a config file's name must end in .toml";
+    return names_a_config_file(name)
+               ? ""
+               : "'" + name +
+                     "' is an unexpected argument. Check the option before it; "
+                     "a config file's name must end in .toml";
   };
   command.add_option("--config,RUN.toml", file, "TOML file of options, such as lr = 0.1")
       ->check(complaint)

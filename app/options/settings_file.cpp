@@ -32,6 +32,8 @@ std::string option_for_key(std::string_view key) {
 
 }  // namespace
 
+bool names_a_config_file(const std::string& name) { return lower_case(name).ends_with(".toml"); }
+
 Result<std::map<std::string, std::string>> read_settings(const std::string& file) {
   std::error_code unknown;
   if (!std::filesystem::is_regular_file(file, unknown)) {

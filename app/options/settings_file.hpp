@@ -12,4 +12,7 @@ namespace moshpit {
 // be read, bad_data if it is no TOML or holds anything but words, numbers, true and false.
 Result<std::map<std::string, std::string>> read_settings(const std::string& file);
 
+// By its extension, in either case.
+bool names_a_config_file(const std::string& name);
+
 }  // namespace moshpit

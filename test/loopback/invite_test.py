@@ -106,7 +106,10 @@ class PremadeInvite(ProgramTest):
             self.refused(run("config", "show", *saved, *words, MOSHPIT_INVITE=invite),
                          refusal.stderr.strip())
         self.refused(run("config", "show", MOSHPIT_INVITE=invite[:-9]), "MOSHPIT_INVITE: ")
-        show = ("config", "show", "--outbound-only")
+        watch_only = run("invite", "watch-only", MOSHPIT_INVITE=invite).stdout
+        self.refused(run("config", "show", MOSHPIT_INVITE=watch_only), "watch-only")
+        (self.folder / "RUN.TOML").write_text("outbound-only = true")
+        show = ("config", "show", self.folder / "RUN.TOML")
         self.assertEqual(run(*show, MOSHPIT_INVITE=ordinary).returncode, 0)
         self.refused(run(*show, "--data", "/no/such", MOSHPIT_INVITE=ordinary), "does not exist")
 
