@@ -171,11 +171,12 @@ void Aftermath::judge_leaks() {
 void Aftermath::judge_leaks(const Survivor& survivor) {
   const std::size_t others = survivors_.size() - 1;
   // Another one may be trying just now whether this peer can be dialled.
-  const auto has_no_more = [&] { return survivor.peer->gate().links() <= others; };
+  const auto has_no_more = [&] { return survivor.peer->gate().links() <= others + helpers_; };
   world_.run_until(has_no_more, world_.now() + question_takes);
-  count_leaks(survivor, "links", survivor.peer->gate().links(), others);
+  count_leaks(survivor, "links", survivor.peer->gate().links(), others + helpers_);
   Participant& participant = survivor.peer->participant();
-  count_leaks(survivor, "records", participant.directory().records_held(), 2 * (others + 1));
+  count_leaks(survivor, "records", participant.directory().records_held(),
+              2 * (others + 1) + helpers_);
   count_leaks(survivor, "watches", participant.directory().watches_held(), others);
   count_leaks(survivor, "early frames", participant.averager().early_frames(), 0);
   count_leaks(survivor, "finished rounds", participant.averager().rounds_kept(), 0);

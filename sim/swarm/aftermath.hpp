@@ -30,12 +30,13 @@ class Aftermath {
  public:
   // `peers`: so many there have been, those that are gone included.
   Aftermath(World& world, RoundJudge& judge, Findings& findings, std::vector<Survivor> survivors,
-            std::size_t peers, Codec codec)
+            std::size_t peers, std::size_t helpers, Codec codec)
       : world_(world),
         judge_(judge),
         findings_(findings),
         survivors_(std::move(survivors)),
         peers_(peers),
+        helpers_(helpers),
         codec_(codec) {}
 
   // `grid`: on which the survivors average in the end. `over`: nothing else will befall them.
@@ -64,6 +65,7 @@ class Aftermath {
   Findings& findings_;
   std::vector<Survivor> survivors_;
   std::size_t peers_;
+  std::size_t helpers_;  // each adds a link, and the record with its name
   Codec codec_;
   std::uint64_t looked_at_ = 0;  // all_steps() when they were last compared
   bool agreed_ = false;

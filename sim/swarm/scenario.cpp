@@ -383,7 +383,8 @@ class Run {
     const Time healed = world_.now() + (scenario_.faultless() ? Duration{0} : healing_takes);
     const Grid grid = grid_of(survivors.size());
     const std::size_t ever = peers_.size() + scenario_.faults.restart_anew;
-    Aftermath aftermath(world_, judge_, findings_, std::move(survivors), ever, codec_);
+    Aftermath aftermath(world_, judge_, findings_, std::move(survivors), ever, helpers_.size(),
+                        codec_);
     const std::uint64_t steps = aftermath.judge(grid, [this, healed] {
       return world_.now() >= healed && (!failpoints_ || failpoints_->over());
     });

@@ -80,7 +80,7 @@ struct Scenario {
   std::size_t helpers = 0;        // further hosts, which relay links (peer/helper_peer.hpp)
   // The first so many peers are behind one router, which forwards a port to the very first only.
   std::size_t lan = 0;
-  // From this step on, each round must average all peers and lose none; 0: not judged.
+  // From this step to `steps`, each round must average all peers and lose none; 0: not judged.
   std::uint64_t whole_from_step = 0;
   double grouped = 0;  // of the peers' rounds at least this share must be with others
   bool unequal_weights = false;

@@ -41,7 +41,8 @@ void SwarmJudge::round_ended(std::size_t peer, const RoundReport& report,
 
 void SwarmJudge::judge_wholeness(std::size_t peer, const RoundReport& report) {
   const std::uint64_t step = report.time.step;
-  if (scenario_.whole_from_step == 0 || step < scenario_.whole_from_step) return;
+  const std::uint64_t first = scenario_.whole_from_step;
+  if (first == 0 || step < first || step > scenario_.steps) return;  // later, peers stop one by one
   const bool averaged = report.outcome == RoundOutcome::averaged;
   if (averaged && report.view.count() >= scenario_.peers && report.lost.empty()) return;
   findings_.add("whole", fmt::format("peer {} averaged with {} of {} peers in step {}, and lost {}",

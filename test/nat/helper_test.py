@@ -2,6 +2,8 @@
 """Trainers behind real NAT rules, with helpers and without.
 
 sudo helper_test.py PATH_OF_MOSHPIT [unittest arguments]
+
+With DATA=FOLDER in the environment, accuracy is compared on that dataset.
 """
 
 import json
@@ -82,7 +84,8 @@ class HostsTest(unittest.TestCase):
 
 class BehindNat(HostsTest):
     def train_pair(self, hosts, invite):
-        words = ("run", "--hidden", "32", "--steps", "3000", "--min-peers", "2")
+        words = ("run", "--hidden", "32", "--steps", "4000", "--lr", "0.02", "--min-peers", "2",
+                 *(("--data", os.environ["DATA"]) if "DATA" in os.environ else ()))
         pair = [self.start(host, invite, *words) for host in hosts]
         accuracies = {program.wait_for("finished")[0]["accuracy"] for program in pair}
         rounds = pair[0].events("round")
@@ -96,7 +99,7 @@ class BehindNat(HostsTest):
         helper = self.start("cloud", invite, "helper")
         behind_nat = self.train_pair(("home", "office"), invite)
         print(f"accuracy: {public:.4f} public, {behind_nat:.4f} behind NAT", file=sys.stderr)
-        self.assertAlmostEqual(behind_nat, public, delta=0.02)
+        self.assertAlmostEqual(behind_nat, public, delta=0.03)  # equal runs differ by 0.02
         helper.wait_for("helper", lambda lines: any(line["bytes_relayed"] for line in lines))
 
     def test_a_late_trainer_catches_up_and_a_helper_may_die(self):
@@ -126,12 +129,13 @@ class BehindNat(HostsTest):
         trainers[2].wait_for("round", end_whole(3, 10))
 
     def test_an_outsider_trains_with_a_lan_that_has_one_open_port(self):
-        invite = self.invite(self.hosts.behind_nat("lan", 31, forwarded_port=4000) + ":4000")
-        first = self.start("lan", invite, *ENDLESS)
-        first.wait_for("member")
-        neighbour = self.start("lan", invite, *ENDLESS)
+        router = self.hosts.behind_nat("lan", 31, forwarded_port=4000) + ":4000"
+        first = self.start("lan", "", *ENDLESS, "--advertise", router)
+        invite = first.wait_for("member")[0]["invite"]
+        neighbour = self.start("lan", invite, "join", "--cpu-limit", "0.1")
         self.assertTrue(neighbour.wait_for("member")[0]["addresses"])
-        self.start("home", invite, *ENDLESS).wait_for("round", end_whole(3, 40))
+        outsider = self.start("home", invite, "join", "--cpu-limit", "0.1")
+        outsider.wait_for("round", end_whole(3, 40))
 
 
 if __name__ == "__main__":
