@@ -1,0 +1,152 @@
+// The messages of src/wire. A new decoder needs one line at the end of message_parsers().
+#include "fuzz/fuzzer.hpp"
+#include "wire/directory_messages.hpp"
+#include "wire/health_messages.hpp"
+#include "wire/match_messages.hpp"
+#include "wire/meeting_messages.hpp"
+#include "wire/net_messages.hpp"
+#include "wire/provenance_messages.hpp"
+#include "wire/reduce_messages.hpp"
+#include "wire/relay_packet.hpp"
+#include "wire/shape_messages.hpp"
+#include "wire/train_messages.hpp"
+
+namespace moshpit {
+namespace {
+
+template <class Message>
+Bytes encoded(const Message& message) {
+  return encode(message);
+}
+Bytes encoded(const Opening& opening) {
+  return std::visit([](const auto& message) { return encode(message); }, opening);
+}
+Bytes encoded(const StatePiece& piece) { return encode_piece(piece.piece, piece.values); }
+Bytes encoded(const RelayHeader& header) {
+  Bytes packet;
+  append_relay_header(packet, header);
+  return packet;
+}
+
+// Whatever `read` accepts must survive another encoding and decoding. The examples are the seeds.
+template <class Read, class... Example>
+Parser family(std::string name, Read read, const Example&... examples) {
+  const auto check = [read](ByteView input) {
+    const auto message = read(input);
+    if (!message) return false;
+    const Bytes bytes = encoded(*message);
+    const auto again = read(bytes);
+    MOSHPIT_ASSERT(again && same_bytes(encoded(*again), bytes));
+    return true;
+  };
+  return {std::move(name), check, {encoded(examples)...}};
+}
+
+PlanAnswer example_plan(TrainingMode mode, const Shape& shape) {
+  RunPlan plan;
+  plan.mode = mode;
+  plan.model = "model";
+  plan.settings = "lr=0.1\n";
+  plan.layout = "parameter w [4] float32";
+  plan.elements = 8;
+  plan.changes = mode == TrainingMode::moshpit_sgd ? 0 : 4;
+  plan.fragments = mode == TrainingMode::collective ? 1 : 2;
+  plan.target_batch = 64;
+  plan.largest_group = 16;
+  return {plan, 3, {shape}};
+}
+
+Provenance example_provenance() {
+  Provenance provenance;
+  provenance.work = provenance.step_work = provenance.weight = 32;
+  provenance.sketch = Sketch{1, -2};
+  provenance.optimizer_settings = "lr=0.1";
+  return provenance;
+}
+
+PeerHealth example_health() {
+  const Duration second = std::chrono::seconds(1);
+  PeerHealth health;
+  health.name = "gpu-\u00e9";
+  health.activity = Activity::averaging;
+  health.waiting_for = "a group";
+  health.total = health.recent = {9, 8, second, second};
+  health.usual_matching = health.checkpoint_age = second;
+  health.awaited = {{1, second}};
+  health.unreached = {{2, "192.0.2.7:4000", true}};
+  return health;
+}
+
+Progress example_progress(const PeerId& peer) {
+  Progress progress{3, 48, 0.5, "1,0", 64, 100};
+  progress.lost = {{peer, 2, LossReason::refused}};
+  progress.health = example_health();
+  return progress;
+}
+
+}  // namespace
+
+Parsers message_parsers() {
+  const Duration second = std::chrono::seconds(1);
+  const PeerId peer{{std::byte{1}}};
+  const Contact contact{peer, {{"192.0.2.7", 4000}, {"2001:db8::7", 1}}};
+  const Bytes note = to_bytes("note");
+  const RecordClaim claim{{}, contact, note, 1, 2, second};
+  const SignedRecord record({encode(claim), Bytes(32), Bytes(64)}, second);
+  const Group group{{}, {3, 1}, {contact, {}}, {0, 1}, second, {9, 9}, 5, 0, {note, note}};
+  const Shape shape{4, Grid(), {1, 2, 3}};
+  const StateOffer offer{3, 8, {}, 64};
+  const ChunkSet held(12, true);
+  const auto reduce = [](auto content) { return ReduceNote{{}, {1, 1}, content}; };
+  const auto of_own_round = [chunks = held.size()](ByteView bytes) {
+    return decode_reduce_note(bytes, chunks);
+  };
+  const auto of_any_round = [](ByteView bytes) { return decode_reduce_note(bytes, std::nullopt); };
+  const auto piece = [](ByteView bytes) { return decode_state_piece(to_bytes(bytes)); };
+  return {
+      family("opening", decode_opening, Hello{.run = {}, .sender = contact}, Refusal{}),
+      family("whereabouts", decode_whereabouts, Whereabouts{contact.addresses}),
+      family("dial-back", decode_dial_back_question,
+             DialBackQuestion{contact.addresses, second, 4000}),
+      family("dial-back answer", decode_dial_back_answer,
+             DialBackAnswer{true, {contact}, contact.addresses.front()}),
+      family("claim", decode_claim, claim),
+      family("directory question", decode_directory_question,
+             DirectoryQuestion{{}, {record}, WantedRecords::all, peer, second, true, {1}, 2, {3}}),
+      family("directory answer", decode_directory_answer, DirectoryAnswer{{contact}, {record}}),
+      family("directory change", decode_directory_change, DirectoryChange{{record}}),
+      family("match question", decode_match_question,
+             MatchQuestion{MatchQuestion::Kind::join, {}, {3, 1}, 1, 9, {peer}, 5, note}),
+      family("match answer", decode_match_answer,
+             MatchAnswer{MatchReply::redirect, second, contact, {peer}, 3}),
+      family("match note", decode_match_note, Assembled{{}, 7, group}, Withdrawal{{}, 1},
+             Redirection{{}, 1, contact}, Declined{}, StepBegun{3}),
+      family("reduce note", of_own_round, reduce(TakeStock{3}), reduce(Promise{3, held}),
+             reduce(Install{1, {{0, held}}}), reduce(LeftOut{}), reduce(Alive{}),
+             reduce(Finished{})),
+      family("reduce note of another round", of_any_round, reduce(Install{1, {{0, held}}})),
+      family("shape", decode_shape, shape),
+      family("shape note", decode_shape_note, ShapeNote{4, 3, {}}),
+      family("shape question", decode_shape_question, ShapeQuestion{}),
+      family("roll entry", decode_roll_entry, RollEntry{{1, 2}}),
+      family("provenance", decode_provenance, example_provenance()),
+      family("train question", decode_train_question, PlanQuestion{}, OffersQuestion{Digest{}},
+             ManifestQuestion{{}, 1}, PieceQuestion{{}, 1}),
+      family("plan", decode_plan_answer, example_plan(TrainingMode::moshpit_sgd, shape),
+             example_plan(TrainingMode::collective, shape),
+             example_plan(TrainingMode::outer, shape)),
+      family("state offer", decode_state_offer, offer),
+      family("state offers", decode_state_offers, StateOffers{offer, offer}),
+      family("state manifest", decode_state_manifest, StateManifest{{Digest{}}}),
+      family("state piece", piece, StatePiece{1, note}),
+      family("progress", decode_progress, example_progress(peer)),
+      family("check-in", decode_check_in, CheckIn{VisitorRole::candidate, 1, 2, 3, 4}),
+      family("check-in answer", decode_check_in_answer, CheckInAnswer{true, 2, {contact}}),
+      family("health", decode_health, example_health()),
+      family("relay header", decode_relay_header, RelayHeader{RelayKind::bulk, peer, 1, 2, 3}),
+      family("tunnel proof", decode_tunnel_proof, TunnelProof{note, note}),
+      family("helper guests", decode_helper_guests, HelperGuests{{peer}}),
+  };
+}
+
+}  // namespace moshpit
