@@ -399,7 +399,8 @@ class Checkpoints(ProgramTest):
         documented = documented_events()
         self.assertEqual({event["event"] for event in told} - {"warning"},
                          set(documented) - {"unreachable", "left_out", "comeback", "warning",
-                                            "waiting", "invite"})
+                                            "waiting", "invite", "partition", "helper", "finding",
+                                            "doctor"})
         for event in told:
             self.assertEqual(set(event) - {"event"}, documented[event["event"]], event)
 
