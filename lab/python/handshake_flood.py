@@ -8,14 +8,17 @@ address. It needs the program `openssl`.
 """
 
 import argparse
-import asyncio
 import contextlib
 import multiprocessing
+import os
+import socket
 import ssl
 import subprocess
+import sys
 import tempfile
 import time
 from collections import Counter, defaultdict
+from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.connection import Connection
 from typing import Any
 
@@ -25,6 +28,7 @@ import numpy as np
 PEER_HOST = "127.0.0.1"
 FLOOD_HOST = "127.0.0.2"
 FLOODS = ("none", "replayed ClientHellos", "full handshakes")
+X25519_KEY_SHARE = bytes.fromhex("0033 0026 0024 001d 0020")
 
 
 def average_forever(invite: str, options: argparse.Namespace, pipe: Connection) -> None:
@@ -68,28 +72,35 @@ class Stranger:
         with contextlib.suppress(ssl.SSLWantReadError):
             self.tls.wrap_bio(ssl.MemoryBIO(), sent).do_handshake()
         self.hello = sent.read()
+        if X25519_KEY_SHARE not in self.hello:
+            sys.exit("This Python's OpenSSL does not offer X25519 alone. Use one with OpenSSL 3.0.")
 
-    async def is_answered(self, kind: str, source: str) -> bool:
-        tls = self.tls if kind == "full handshakes" else None
-        try:
-            reader, writer = await asyncio.open_connection(PEER_HOST, self.port, ssl=tls,
-                                                           local_addr=(source, 0))
-            if not tls:
-                writer.write(self.hello)
-            is_handshake = bool(tls) or await reader.read(1) == b"\x16"  # and not an alert
-        except (ssl.SSLError, ConnectionResetError):
-            return False
-        writer.transport.abort()
-        return is_handshake
+    def is_answered(self, kind: str, source: str) -> bool:
+        with socket.socket() as connection:
+            connection.bind((source, 0))
+            connection.connect((PEER_HOST, self.port))
+            try:
+                if kind == "full handshakes":
+                    self.tls.wrap_socket(connection).close()
+                    return True
+                connection.sendall(self.hello)
+                return connection.recv(1) == b"\x16"  # a handshake record, and not an alert
+            except (ssl.SSLError, ConnectionError):
+                return False
 
-    async def flood(self, kind: str, seconds: float, source: str = FLOOD_HOST) -> list[bool]:
+    def flood(self, kind: str, seconds: float, source: str = FLOOD_HOST) -> list[bool]:
         end = time.monotonic() + seconds
         attempts = []
-        for left in range(0 if kind == "none" else int(seconds * self.rate), 0, -1):
-            await asyncio.sleep(end - left / self.rate - time.monotonic())
-            attempts.append(asyncio.create_task(self.is_answered(kind, source)))
-        await asyncio.sleep(end - time.monotonic())
-        return list(await asyncio.gather(*attempts))
+        with ThreadPoolExecutor(32) as pool:  # so that a slow answer does not lower the rate
+            for left in range(0 if kind == "none" else int(seconds * self.rate), 0, -1):
+                sleep_until(end - left / self.rate)
+                attempts.append(pool.submit(self.is_answered, kind, source))
+            sleep_until(end)
+        return [attempt.result() for attempt in attempts]
+
+
+def sleep_until(moment: float) -> None:
+    time.sleep(max(0, moment - time.monotonic()))
 
 
 def totals_of(pipes: list[Connection]) -> dict[str, float]:
@@ -104,7 +115,7 @@ def measure(stranger: Stranger, pipes: list[Connection], options: argparse.Names
     sums: dict[str, Any] = defaultdict(Counter)
     for kind in FLOODS * options.repeats:
         before = totals_of(pipes)
-        answers = asyncio.run(stranger.flood(kind, options.seconds))
+        answers = stranger.flood(kind, options.seconds)
         sums[kind].update({key: value - before[key] for key, value in totals_of(pipes).items()})
         sums[kind].update(attempts=len(answers), answered=sum(answers))
     print("| flood | connections/s | answered/s | round, ms | ratio | incomplete rounds "
@@ -118,14 +129,16 @@ def measure(stranger: Stranger, pipes: list[Connection], options: argparse.Names
               f"| {total['incomplete']} of {rounds} | {cpu} |", flush=True)
 
 
-async def join_during_flood(stranger: Stranger, invite: str) -> None:
-    flood = asyncio.create_task(stranger.flood("replayed ClientHellos", 3, source=PEER_HOST))
-    await asyncio.sleep(1)  # until the budget for strangers is spent
-    began = time.monotonic()
-    peer = await asyncio.to_thread(moshpit.Peer.join_run, invite, listen=f"{PEER_HOST}:0")
-    print(f"A peer joined in {time.monotonic() - began:.2f} s during a flood from its own address.")
-    peer.leave()
-    await flood
+def join_during_flood(stranger: Stranger, invite: str) -> None:
+    with ThreadPoolExecutor() as pool:
+        flood = pool.submit(stranger.flood, "replayed ClientHellos", 3, source=PEER_HOST)
+        time.sleep(1)  # until the budget for strangers is spent
+        began = time.monotonic()
+        peer = moshpit.Peer.join_run(invite, listen=f"{PEER_HOST}:0")
+        seconds = time.monotonic() - began
+        peer.leave()
+        flood.result()
+    print(f"A peer joined in {seconds:.2f} s during a flood from its own address.")
 
 
 def start_peer(invite: str, options: argparse.Namespace) -> Connection:
@@ -143,6 +156,11 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=4, help="the length of a phase")
     parser.add_argument("--repeats", type=int, default=5, help="of each kind of phase")
     options = parser.parse_args()
+    # The system's settings may prefer another curve. A peer would then only ask for a second
+    # ClientHello, which costs it next to nothing. Python's ssl module cannot choose X25519.
+    if os.environ.get("OPENSSL_CONF") != os.devnull:
+        os.execve(sys.executable, [sys.executable, *sys.argv],
+                  {**os.environ, "OPENSSL_CONF": os.devnull})
     pipes = [start_peer("", options)]
     invite, port = pipes[0].recv()
     pipes += [start_peer(invite, options) for _ in range(options.peers - 1)]
@@ -151,9 +169,9 @@ def main() -> None:
     for pipe in pipes:
         pipe.send(None)
     stranger = Stranger(port, options.rate)
-    asyncio.run(stranger.flood("none", options.seconds))  # warms up
+    stranger.flood("none", options.seconds)  # warms up
     measure(stranger, pipes, options)
-    asyncio.run(join_during_flood(stranger, invite))
+    join_during_flood(stranger, invite)
 
 
 if __name__ == "__main__":
