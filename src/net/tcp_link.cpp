@@ -45,7 +45,8 @@ constexpr std::optional<Time> no_deadline;
 
 bool is_acknowledged_on(TlsStream& stream) {
   const auto progress = progress_of(stream.descriptor());
-  if (!progress) return false;
+  // If only one direction is cut, the other side's retransmissions still carry an old ACK.
+  if (!progress || progress->times_out) return false;
   return stream.on_its_way() == 0 || progress->since_acknowledged < between_window_probes;
 }
 

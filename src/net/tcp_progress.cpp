@@ -21,6 +21,7 @@ std::optional<TcpProgress> progress_of(int socket) {
   progress.delivered = info.tcpi_bytes_acked + progress.behind_a_loss;
   progress.resent = info.tcpi_bytes_retrans;
   progress.in_flight = info.tcpi_unacked > 0;
+  progress.times_out = info.tcpi_retransmits > 0;
   progress.round_trip = std::chrono::microseconds(info.tcpi_rtt);
   progress.shortest_round_trip = std::chrono::microseconds(info.tcpi_min_rtt);
   progress.since_acknowledged = std::chrono::milliseconds(info.tcpi_last_ack_recv);

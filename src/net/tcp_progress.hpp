@@ -15,6 +15,7 @@ struct TcpProgress {
   std::uint64_t delivered = 0;  // of those
   std::uint64_t resent = 0;     // bytes that had been lost
   bool in_flight = false;       // something is on its way
+  bool times_out = false;       // the oldest of that was resent, and is still not acknowledged
   Duration round_trip{};        // smoothed
   Duration shortest_round_trip{};
   Duration since_acknowledged{};  // since the last ACK, also one of a window probe
