@@ -278,7 +278,8 @@ Finding of_interfaces(const std::vector<Address>& interfaces) {
         "This machine has only private addresses: " + hosts + ".",
         "For peers of other networks to connect, open or forward a port and pass it to --listen."};
   }
-  return {Severity::ok, "network", "public", "This machine has a public address: " + hosts + "."};
+  return {Severity::ok, "network", "public",
+          "This machine has a public address. Its addresses are " + hosts + "."};
 }
 
 void add_run(const Checkup& checkup, const Examination& run, std::vector<Finding>& all) {

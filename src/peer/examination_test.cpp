@@ -44,9 +44,16 @@ Examination examined(sim::World& world, const Invite& invite,
   return doctor.found.value();
 }
 
+RunPlan plan_of_three() {
+  RunPlan plan = plan_of(10);
+  plan.steps = 0;
+  plan.grid = *Grid::parse("3");
+  return plan;
+}
+
 // Three members that average.
 struct ExaminedRun {
-  ExaminedRun() : company(10) {
+  ExaminedRun() : company(plan_of_three()) {
     const std::vector<Member*> members{company.first, &company.add(), &company.add()};
     for (Member* member : members) member->publish(1);
     groups = average_all(company, members);

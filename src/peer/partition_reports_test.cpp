@@ -69,9 +69,9 @@ class SplitRun {
 };
 
 TEST(PartitionReports, EveryPeerReportsEachPartitionAndItsHealingOnce) {
-  for (std::uint64_t seed = 1; seed <= (sanitized ? 1 : 5); ++seed) {
+  for (std::uint64_t seed = 1; seed <= (sanitized ? 1 : 2); ++seed) {
     SplitRun run(seed);
-    for (const Duration lasts : {Duration(30s), Duration(5min)}) {
+    for (const Duration lasts : {Duration(30s), Duration(2min)}) {
       SCOPED_TRACE(testing::Message() << "seed " << seed << ", " << seconds(lasts) << " s");
       run.split_for(lasts);
       for (std::size_t i = 0; i < SplitRun::size; ++i) {

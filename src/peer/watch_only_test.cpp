@@ -38,9 +38,15 @@ TEST(WatchOnlyInvite, KeepsItsMeetingPointsAndAdmitsNoTrainer) {
   EXPECT_EQ(peer.error().message(), check_full_access(read).error().message());
 }
 
+RunPlan plan_of_one_group() {
+  RunPlan plan = plan_of(10);
+  plan.grid = *Grid::parse("4");
+  return plan;
+}
+
 // Two members that offer a state and average, and a guest whose program tries all that they do.
 struct Visit {
-  explicit Visit(const Membership& of_guest) : company(10), second(company.add()) {
+  explicit Visit(const Membership& of_guest) : company(plan_of_one_group()), second(company.add()) {
     sim::World& world = company.world;
     sim::Host& host = world.add_host();
     guest = &host.start<Member>(host, of_guest);
