@@ -1,0 +1,159 @@
+#include "net/tunnels.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <gtest/gtest.h>
+#include <string>
+#include <vector>
+
+#include "net/forwarder.hpp"
+#include "test/support/network_test_swarm.hpp"
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct TunnellingMember {
+  TunnellingMember(sim::Host& host, Membership membership)
+      : member(host, std::move(membership)), tunnels(member.network) {}
+  Member member;
+  Tunnels tunnels;
+};
+
+struct ForwardingMember {
+  ForwardingMember(sim::Host& host, Membership membership)
+      : member(host, std::move(membership)), forwarder(member.network) {}
+  Member member;
+  Forwarder forwarder;
+};
+
+// Host 0 is the helper.
+struct ThroughAHelper : testing::Test {
+  ThroughAHelper() {
+    Membership membership = test_membership();
+    membership.observer = membership.helper = true;
+    sim::Host& host = world.add_host();
+    helper = &host.start<ForwardingMember>(host, membership).member;
+  }
+
+  Member& add(sim::HostOptions options = {.outbound_only = true}) {
+    Membership membership = test_membership();
+    membership.outbound_only = options.outbound_only;
+    sim::Host& host = world.add_host(options);
+    Member& member = host.start<TunnellingMember>(host, membership).member;
+    member.connect_to(world.host(0).address());
+    run_for(1s);
+    return member;
+  }
+
+  void link(Member& from, const Contact& to) {
+    from.connect(to);
+    run_for(5s);
+    ASSERT_TRUE(from.network.is_relayed(to.id));
+  }
+
+  static void send_bulk(Member& from, const Member& to, int megabytes) {
+    for (int i = 0; i < megabytes; ++i) {
+      from.network.tell(to.network.id(), Protocol::match, Bytes(1000000), Priority::bulk);
+    }
+  }
+
+  void run_for(Duration duration) { world.run_until(world.now() + duration); }
+
+  sim::World world{1};
+  Member* helper = nullptr;
+};
+
+TEST_F(ThroughAHelper, APeerThatLeavesDeliversEverythingAndSaysSo) {
+  Member& leaver = add();
+  Member& other = add({.outbound_only = true, .bytes_per_second_down = 20e6});
+  link(leaver, other.network.self());
+  send_bulk(leaver, other, 6);
+  leaver.leave(1s);
+  run_for(3s);
+  EXPECT_EQ(other.heard.size(), 6U);
+  EXPECT_EQ(other.ends, std::vector{LinkEnd::left});
+  EXPECT_EQ(leaver.left, true);
+}
+
+TEST_F(ThroughAHelper, LosingTheLastHelperSaysNothingAboutTheOtherPeers) {
+  Member& one = add();
+  link(one, add().network.self());
+  world.host(0).crash();
+  run_for(1s);
+  EXPECT_FALSE(one.network.self().is_host());
+  EXPECT_TRUE(one.network.seems_without_line());
+}
+
+TEST_F(ThroughAHelper, AnAddressThatLeadsToAnotherPeerIsNoObstacle) {
+  Member& one = add();
+  const Member& other = add();
+  const Member& namesake = add({});
+  link(one, {other.network.id(), namesake.contact().addresses});
+}
+
+TEST_F(ThroughAHelper, ADirectLinkReplacesTheTunnelOnceItIsPossible) {
+  Member& one = add();
+  Member& other = add({});
+  world.cut(world.host(1), world.host(2));
+  link(one, other.contact());
+  EXPECT_EQ(one.network.unreached(), std::vector{other.contact()});
+  world.heal();
+  run_for(61s);
+  one.network.is_out_of_reach(other.contact());  // dials again
+  run_for(5s);
+  EXPECT_TRUE(one.network.connected(other.network.id()));
+  EXPECT_FALSE(one.network.is_relayed(other.network.id()));
+  EXPECT_TRUE(one.network.unreached().empty());
+  EXPECT_TRUE(other.lost.empty());
+}
+
+TEST_F(ThroughAHelper, OneSenderFillsItsBudgetAtTheHelperAndNoMore) {
+  Member& sender = add();
+  std::vector<Member*> receivers;
+  for (int i = 0; i < 6; ++i) {
+    receivers.push_back(&add({.outbound_only = true, .bytes_per_second_down = 4e6}));
+    link(sender, receivers.back()->network.self());
+  }
+  for (const int busy : {1, 3}) {
+    for (int i = 0; i < busy; ++i) send_bulk(sender, *receivers[i], 8);
+    std::size_t most = 0;
+    for (int look = 0; look < 500; ++look) {
+      run_for(10ms);
+      std::size_t held = 0;
+      for (const Member* to : receivers) held += helper->network.backlog(to->network.id());
+      most = std::max(most, held);
+    }
+    EXPECT_GT(most, std::size_t{2} << 20) << busy;
+    EXPECT_LT(most, std::size_t{5} << 20) << busy;
+  }
+  EXPECT_EQ(receivers[0]->heard.size(), 16U);
+}
+
+TEST_F(ThroughAHelper, AHelperCannotOpenATunnelInAnotherPeersName) {
+  const Member& victim = add();
+  const Member& named = add();
+  bool closed = false;
+  world.on_delivery([&closed](Time, const sim::Host&, const sim::Host&, ByteView frame) {
+    const auto header = decode_relay_header(payload_of(frame));
+    closed = closed || (header && header->kind == RelayKind::close);
+  });
+  const auto is_refused = [&](const Credentials& signer, std::uint64_t tunnel) {
+    Bytes statement = to_bytes("moshpit tunnel, version 1:");
+    append_little_endian(statement, tunnel);
+    append(statement, named.network.id().bytes);
+    append(statement, victim.network.id().bytes);
+    statement.push_back(static_cast<std::byte>(Role::dialler));
+    Bytes packet = encode(TunnelProof{signer.public_key(), signer.sign(statement)});
+    append_relay_header(packet, {RelayKind::control, named.network.id(), tunnel, 0, 0, 0, true});
+    helper->network.tell(victim.network.id(), Protocol::relay, packet, Priority::control);
+    run_for(1s);
+    return closed;
+  };
+  EXPECT_FALSE(is_refused(named.network.credentials(), 1));
+  EXPECT_TRUE(is_refused(helper->network.credentials(), 2));
+}
+
+}  // namespace
+}  // namespace moshpit
