@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "moshpit/typed_path.hpp"
+#include "peer/present_members.hpp"
 #include "python/conversions.hpp"
 #include "python/module.hpp"
 
@@ -151,7 +152,7 @@ void await_members(const Peer& peer) {
   const auto is_ready = [](const MemberStatus& member) { return member.state_digest != 0; };
   const auto all_are_there = [&] {
     const Unlocked others_run;
-    const auto members = peer.members();
+    const auto members = present_members(peer);
     return std::cmp_greater_equal(std::ranges::count_if(members, is_ready), awaited) ||
            std::ranges::any_of(members, trains);
   };

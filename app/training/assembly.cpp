@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 #include <map>
 
+#include "peer/present_members.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -60,7 +62,7 @@ Result<Peer> start_or_join(const RunPlan& plan, const std::string& invite, PeerO
   return Peer::join_run(*parsed, plan.model, plan.elements, std::move(options));
 }
 
-bool has_begun(const Peer& peer) { return somebody_else_trains(peer, peer.members()); }
+bool has_begun(const Peer& peer) { return somebody_else_trains(peer, present_members(peer)); }
 
 std::string whom_it_awaits(std::size_t awaited, std::size_t there, std::chrono::seconds patience) {
   if (there >= awaited)
@@ -79,7 +81,7 @@ Result<void> wait_for_members(Peer& peer, const Gathering& all, const Output& ou
   while (!interrupt.requested()) {
     peer.publish_progress(0, 0);
     if (peer.newest_step() > all.steps_begun) return {};  // somebody has seen them all
-    const auto members = peer.members();
+    const auto members = present_members(peer);
     if (somebody_else_trains(peer, members)) return {};
     if (members.size() >= awaited && fits(peer.snapshot().grid, members)) return {};
     if (Clock::now() > deadline) break;
