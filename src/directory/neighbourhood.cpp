@@ -150,7 +150,7 @@ Task<std::optional<DirectoryAnswer>> Neighbourhood::ask(Contact to, DirectoryQue
   if (answer) {
     // Whoever named it may know an old address.
     const auto own = network_.contact_of(to.id);
-    heard_from(own && !own->addresses.empty() ? *own : to);
+    heard_from(own && (!own->addresses.empty() || network_.is_relayed(to.id)) ? *own : to);
   } else {
     lost(to.id);
   }

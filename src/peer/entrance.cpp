@@ -53,6 +53,15 @@ Error another_plan(const Contact& member) {
           " sent a run plan that does not match the invite: get an invite from another peer.");
 }
 
+// A member behind a helper cannot tell whether this peer can be dialled, but the helper can.
+Contact witness_for(const Network& network, const Contact& member) {
+  if (!network.is_relayed(member.id)) return member;
+  for (const Contact& peer : network.connected_peers()) {
+    if (network.is_helper(peer.id)) return peer;
+  }
+  return member;
+}
+
 // Than that nobody is there. A private address of another machine may be one of this machine too,
 // and whoever comes back was told its own.
 bool says_more(const Error& error, const Application& application) {
@@ -164,7 +173,8 @@ Task<std::optional<PlanAnswer>> Entrance::enter_through(Answer first,
                                                         const Application& application,
                                                         Time deadline) {
   // Before anybody else hears of it: whoever tries an address in vain loses seconds.
-  co_await dial_back_.consult(first.member, deadline);
+  const Contact witness = witness_for(network_, first.member);
+  co_await dial_back_.consult(witness, deadline);
   const bool is_guest = first.member.addresses.empty();
   std::vector<Contact> known{first.member};
   if (is_guest) {
