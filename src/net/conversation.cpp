@@ -206,7 +206,7 @@ bool Conversation::take_question(Question question) {
   }
   waiting_bytes_ += question.payload.size();
   waiting_.push_back(std::move(question));
-  return waiting_.size() <= waiting_limit && waiting_bytes_ <= waiting_bytes_limit;
+  return waiting_.size() <= waiting_limit && waiting_bytes_ <= allowance(waiting_bytes_limit);
 }
 
 void Conversation::answer(std::uint32_t id, Bytes answer) {
@@ -232,7 +232,12 @@ void Conversation::owe(std::size_t answer) {
 }
 
 bool Conversation::owes_too_much() const {
-  return unread_bytes_ > unread_limit || unread_answers_ > unread_answers_limit;
+  return unread_bytes_ > allowance(unread_limit) ||
+         unread_answers_ > allowance(unread_answers_limit);
+}
+
+std::size_t Conversation::allowance(std::size_t of_a_member) const {
+  return is_of_watcher() ? of_a_member / most_watchers : of_a_member;
 }
 
 void Conversation::take_answer(std::uint32_t id, Bytes payload) {

@@ -27,6 +27,10 @@ namespace moshpit {
 
 class Conversation {
  public:
+  // A watch-only invite must not be enough to use up a peer's descriptors and memory. So many
+  // watchers together may take as much as one member.
+  static constexpr std::size_t most_watchers = 32;
+
   // Called from the loop. Of the owner's own calls only answer() leads to one: the next question.
   class Owner {
    public:
@@ -135,6 +139,7 @@ class Conversation {
   bool take_question(Question question);
   void owe(std::size_t answer);
   bool owes_too_much() const;
+  std::size_t allowance(std::size_t of_a_member) const;
   void take_answer(std::uint32_t id, Bytes payload);
   void take_pong(std::uint32_t id);
   bool take_whereabouts(ByteView payload);
