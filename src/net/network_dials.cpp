@@ -85,8 +85,8 @@ Task<> Network::State::dial(Contact to) {
     auto reached = co_await reach(to);
     outcome = std::move(reached);
   }
-  const bool is_unreachable = !outcome && outcome.error().code() == ErrorCode::unreachable;
-  if (is_unreachable) co_await take_detour(to.id);
+  // Also after a refusal: a private address of another network may lead to another peer here.
+  if (!outcome) co_await take_detour(to.id);
   Dial& known = dials_under_way_.at(to.id);
   const auto was_tried = [&to](const Address& one) {
     return std::ranges::count(to.addresses, one);

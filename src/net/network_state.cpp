@@ -19,9 +19,6 @@ constexpr Duration pause_limit = 4 * tick_interval;
 // Strangers that have not said who they are. Each may make us hold a first frame of 64 KiB.
 constexpr std::size_t stranger_limit = 256;
 
-// A watch-only invite must not be enough to use up a peer's descriptors and memory.
-constexpr std::size_t watcher_limit = 32;
-
 // Several times as long as it takes to find all silent links (pulse.hpp).
 constexpr Duration silence_remembered = 1min;
 
@@ -131,7 +128,7 @@ std::size_t Network::State::strangers() const {
 
 // The oldest one makes room, and dials again if it is still there.
 void Network::State::admit_watcher(LinkId link) {
-  if (watchers_.size() == watcher_limit) close(*watchers_.begin());
+  if (watchers_.size() == Conversation::most_watchers) close(*watchers_.begin());
   watchers_.insert(link);
 }
 
@@ -205,7 +202,7 @@ void Network::State::greeted(Conversation& with) {
   if (!with.is_relayed()) dialled_in_vain_.erase(peer);
   if (with.theirs().helper && !with.is_relayed()) note_helper(peer, true);
   if (superfluous) conversations_.at(*superfluous)->say_farewell(leaving_);
-  if (leaving_) retire(with.id());
+  if (leaving_) retire_for_leaving();
   for (auto& [protocol, served] : services_) served.service.connected(peer);
   settle(peer, {});
 }
@@ -249,10 +246,18 @@ void Network::State::leave(Fulfilment<bool> parted) {
   leaving_ = true;
   for (auto& [protocol, served] : services_) served.answers.cancel();
   parted_ = std::move(parted);
-  for (const auto& [link, conversation] : conversations_) {
-    if (conversation->is_greeted()) retire(link);
-  }
+  retire_for_leaving();
   if (table_.size() == 0) parted_.fulfil(true);
+}
+
+// Links to helpers go last, because they carry the farewells on relayed links.
+void Network::State::retire_for_leaving() {
+  const auto is_relayed = [](const auto& one) { return one.second->is_relayed(); };
+  const bool needs_helpers = std::ranges::any_of(conversations_, is_relayed);
+  for (const auto& [link, conversation] : conversations_) {
+    if (!conversation->is_greeted() || (needs_helpers && conversation->theirs().helper)) continue;
+    retire(link);
+  }
 }
 
 // Where lines are slow the farewell stands behind what was sent before, and the others wait for it.
@@ -273,6 +278,7 @@ void Network::State::close(LinkId link) {
   if (conversation.refused_us() == RefusalReason::same_key) refused_for_its_key_ = loop.now();
   counters_.bytes_sent += conversation.bytes_sent();
   counters_.bytes_received += conversation.bytes_received();
+  if (leaving_ && conversation.is_relayed()) retire_for_leaving();
   if (watchers_.erase(link) > 0 || !conversation.is_greeted()) return;
   const auto last_end = table_.close(link, end);
   if (leaving_ && table_.size() == 0) parted_.fulfil(true);
@@ -283,7 +289,8 @@ void Network::State::close(LinkId link) {
   if (last_end == LinkEnd::lost && is_machine_silent) note_silenced(conversation.theirs());
   if (last_end == LinkEnd::lost && !connected_to_anybody()) {
     cut_off_since_ = loop.now();
-    cut_off_by_silence_ = is_machine_silent;
+    // A link that ends with the last helper says nothing about the peer at its other end.
+    cut_off_by_silence_ = is_machine_silent || conversation.is_relayed();
   }
   for (auto& [protocol, served] : services_) served.service.disconnected(peer, *last_end);
 }

@@ -118,6 +118,7 @@ class Network::State final : public Conversation::Owner {
   bool is_being_replaced(const Conversation& conversation) const;
   bool is_left_behind(const Conversation& before, const Conversation& by) const;
   void retire(LinkId link);
+  void retire_for_leaving();
   void close(LinkId link);
   std::size_t strangers() const;
   void turn_a_stranger_out();

@@ -37,6 +37,12 @@ std::vector<PeerId> Tunnel::helpers() const {
   return helpers;
 }
 
+std::size_t Tunnel::in_flight() const {
+  std::size_t most = 0;
+  for (const auto& [helper, bytes] : in_flight_) most = std::max(most, bytes);
+  return most;
+}
+
 // --- sending ---
 
 void Tunnel::send(ByteView frame, bool is_bulk) {

@@ -54,6 +54,9 @@ class Tunnel {
   bool has_ended() const;
   std::size_t unsent() const { return control_.unsent + bulk_.unsent; }
   std::size_t unacknowledged() const { return control_.unacknowledged + bulk_.unacknowledged; }
+  // Through the helper that has the most.
+  std::size_t in_flight() const;
+  bool has_bulk() const { return !bulk_.queue.empty(); }
   bool is_inside_a_frame() const { return !bulk_.partial.empty() || !bulk_.early.empty(); }
 
  private:

@@ -4,16 +4,12 @@
 #include <string>
 #include <vector>
 
-#include "net/tunnel.hpp"
-
 namespace moshpit {
 namespace {
 
 // Bulk bytes of one peer in flight through one helper, which may have to hold them all. That is
 // 330 Mbit/s at a round trip of 100 ms.
 constexpr std::size_t relay_budget = std::size_t{4} << 20;
-// A round uses at most 15 tunnels by default, however many there are.
-constexpr std::size_t most_budget_shares = 16;
 
 // More than a peer has links.
 constexpr std::size_t closed_tunnels_kept = 1024;
@@ -69,6 +65,7 @@ class Tunnels::End final : public Link {
     arrived_.set();
   }
 
+  const Tunnel& tunnel() const { return tunnel_; }
   const PeerId& peer() const override { return key_.first; }
   const Bytes& binding() const override { return binding_; }
   std::string remote() const override { return "a helper"; }
@@ -124,7 +121,7 @@ class Tunnels::End final : public Link {
   // A packet for a helper whose link is closing is lost, and is sent again when that has closed.
   void flush() {
     if (owner_ != nullptr) {
-      for (Tunnel::Packet& packet : tunnel_.take_packets(owner_->window())) {
+      for (Tunnel::Packet& packet : tunnel_.take_packets(owner_->window_of(tunnel_))) {
         packet.header.peer = peer();
         packet.header.tunnel = key_.second;
         Frame frame({}, std::move(packet.payload));
@@ -178,10 +175,20 @@ void Tunnels::forget(const Key& key) {
   if (closed_.size() > closed_tunnels_kept) closed_.pop_front();
 }
 
-std::size_t Tunnels::window() const {
-  const std::size_t share =
-      relay_budget / std::clamp<std::size_t>(ends_.size(), 1, most_budget_shares);
-  return 1 + static_cast<std::size_t>(static_cast<double>(share) / network_.bulk_weight());
+// An equal share of the budget among the busy tunnels, as far as the others have left it free. One
+// segment is always allowed, or no acknowledgement would come to open the window again.
+std::size_t Tunnels::window_of(const Tunnel& tunnel) const {
+  if (!tunnel.has_bulk()) return 1;
+  const auto budget =
+      static_cast<std::size_t>(static_cast<double>(relay_budget) / network_.bulk_weight());
+  std::size_t busy = 1;
+  std::size_t taken = 0;
+  for (const auto& [key, end] : ends_) {
+    if (&end->tunnel() == &tunnel || !end->tunnel().has_bulk()) continue;
+    ++busy;
+    taken += end->tunnel().in_flight();
+  }
+  return std::max<std::size_t>(1, std::min(budget / busy, budget - std::min(budget, taken)));
 }
 
 Task<Bytes> Tunnels::answer(Contact /*from*/, Bytes /*question*/) { co_return Bytes(); }

@@ -17,6 +17,7 @@
 #include "loop/event.hpp"
 #include "net/handshake.hpp"
 #include "net/network.hpp"
+#include "net/tunnel.hpp"
 #include "wire/relay_packet.hpp"
 
 namespace moshpit {
@@ -45,7 +46,7 @@ class Tunnels final : public Service {
 
   std::unique_ptr<Link> open(const Key& key, Role role);
   void forget(const Key& key);
-  std::size_t window() const;
+  std::size_t window_of(const Tunnel& tunnel) const;
 
   Network& network_;
   std::set<PeerId> helpers_;

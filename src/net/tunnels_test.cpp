@@ -133,7 +133,10 @@ TEST_F(ThroughAHelper, OneSenderFillsItsBudgetAtTheHelperAndNoMore) {
 
 TEST_F(ThroughAHelper, AHelperCannotOpenATunnelInAnotherPeersName) {
   const Member& victim = add();
-  const Member& named = add();
+  sim::Host& host = world.add_host();
+  auto& named = host.start<Member>(host);  // it ignores the victim's answer
+  named.connect_to(world.host(0).address());
+  run_for(1s);
   bool closed = false;
   world.on_delivery([&closed](Time, const sim::Host&, const sim::Host&, ByteView frame) {
     const auto header = decode_relay_header(payload_of(frame));
