@@ -34,7 +34,8 @@ Error cannot_expand(const std::string& text, const std::string& reason) {
 }
 
 Result<std::string> with_variables(const std::string& text) {
-  constexpr std::string_view of_a_name = "ABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
+  constexpr std::string_view of_a_name =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789";
   std::string path;
   for (std::size_t at = 0; at < text.size();) {
     const bool has_braces = text.compare(at, 2, "${") == 0;
@@ -46,10 +47,11 @@ Result<std::string> with_variables(const std::string& text) {
     const std::string value = is_name ? environment_value(name) : "";
     // A dollar sign can also be part of a file's name.
     const bool stands_alone = (at == 0 || text[at - 1] == '/') && (text[end] == '/' || !text[end]);
+    const bool is_in_capitals = std::ranges::none_of(name, [](char c) { return c >= 'a'; });
     if (!value.empty()) {
       path += value;
       at = has_braces ? end + 1 : end;
-    } else if (is_name && (has_braces || stands_alone)) {
+    } else if (is_name && (has_braces || stands_alone || is_in_capitals)) {
       return cannot_expand(text, name + " is not set");
     } else {
       path += text[at++];

@@ -35,14 +35,15 @@ TEST_F(TypedPath, IsExpandedAsByAShell) {
   EXPECT_EQ(typed_path("/a/$HOME/${HOME}1").value(), "/a/home/home1");
   const passwd* root = getpwuid(0);
   EXPECT_EQ(typed_path("~" + std::string(root->pw_name)).value(), root->pw_dir);
-  for (const char* text : {"", "a/~/b", "./~/a", "~draft 1", "a$", "$1", "a$NOT_SET", "${a"}) {
+  for (const char* text : {"", "a/~/b", "./~/a", "~draft 1", "a$", "$1", "a$not_set", "${a"}) {
     EXPECT_EQ(typed_path(text).value(), text);
   }
 }
 
 TEST_F(TypedPath, IsRefusedIfItCannotBeExpanded) {
-  EXPECT_FALSE(typed_path("$NOT_SET/a").ok());
-  EXPECT_FALSE(typed_path("a-${NOT_SET}").ok());
+  for (const char* text : {"$NOT_SET/a", "a-${NOT_SET}", "a-$NOT_SET", "$not_set/a", "${not}a"}) {
+    EXPECT_FALSE(typed_path(text).ok()) << text;
+  }
   EXPECT_FALSE(typed_path("~no such user/a").ok());
   unsetenv("HOME");
   EXPECT_NE(typed_path("~/a").error().message().find("HOME is not set"), std::string::npos);
