@@ -29,6 +29,10 @@ Result<std::optional<Invite>> invite_in(const std::string& text, const std::stri
 }
 
 Result<std::optional<Invite>> invite_in_file(const std::string& name) {
+  if (Invite::parse(name)) {  // the message must not repeat it
+    return Error(ErrorCode::invalid_argument,
+                 "The name of the invite file is an invite: put it into MOSHPIT_INVITE instead.");
+  }
   std::ifstream file(name);
   std::string text(invite_file_limit, '\0');
   if (file) file.read(text.data(), static_cast<std::streamsize>(text.size()));

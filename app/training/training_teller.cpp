@@ -7,6 +7,7 @@
 #include "app/system/terminal.hpp"
 #include "app/training/round_events.hpp"
 #include "app/training/run_length.hpp"
+#include "moshpit/meeting.hpp"
 
 namespace moshpit {
 namespace {
@@ -94,6 +95,7 @@ void TrainingTeller::tell_progress(double loss, ProgressLines::Kind kind) {
 void TrainingTeller::tell_invite() {
   const Invite invite = peer_.invite();
   if (invite.addresses.empty()) return;  // it would let nobody in
+  if (is_premade(invite)) return;        // every machine has it, and logs must not
   output_.say("others join with: " + join_command(invite, options_));
   last_invite_ = Clock::now();
 }

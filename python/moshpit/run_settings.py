@@ -134,6 +134,9 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
 
 def _invite_of_environment() -> Optional[str]:
     if file := _variable("MOSHPIT_INVITE_FILE"):
+        if re.search(r"moshpit\d+:", file):  # the message must not repeat it
+            raise Error("invalid_argument", "MOSHPIT_INVITE_FILE holds an invite instead of a "
+                                            "file name: put it into MOSHPIT_INVITE.")
         try:
             with _typed_path(file).open("rb") as stream:
                 source, text = file, stream.read(_INVITE_FILE_LIMIT)
