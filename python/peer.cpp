@@ -293,6 +293,9 @@ void add_peer(py::module_& module) {
   module.def("_plan_to_resume", [](const RunPlan& of_checkpoint, const RunPlan& own) {
     return value_or_raise(plan_to_resume(of_checkpoint, own));
   });
+  module.def("_is_of_invite", [](const Checkpoint& checkpoint, const std::string& invite) {
+    return checkpoint.run == value_or_raise(Invite::parse(invite)).run;
+  });
   module.def("_invite_in", [](const py::bytes& text) {
     return value_or_raise(Invite::parse(std::string(text))).text();
   });

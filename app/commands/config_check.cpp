@@ -102,10 +102,20 @@ std::optional<Error> problem_with_new_plan(const RunOptions& options) {
   return check_place(plan, options.participation.peer);
 }
 
+// With --identity, the peer may come back to the run of these checkpoints.
+std::optional<Error> problem_with_used_folder(const ParticipationOptions& options) {
+  const std::string& folder = options.training.checkpoints;
+  if (folder.empty() || !options.peer.identity.empty()) return std::nullopt;
+  const auto loaded = load_newest_checkpoint(folder);
+  if (!loaded || loaded->checkpoint.step == 0) return std::nullopt;
+  return already_holds_a_checkpoint(folder, loaded->checkpoint.step);
+}
+
 Result<RunSettings> settings_to_train(const RunOptions& options) {
   const ParticipationOptions& own = options.participation;
   if (options.resume.empty()) {
     if (auto problem = problem_with_new_plan(options)) return *problem;
+    if (auto problem = problem_with_used_folder(own)) return *problem;
     return completed(own.settings, settings_given(*own.command), own.training.batch);
   }
   const auto loaded = checkpoint_to_resume(options.resume);
@@ -116,16 +126,17 @@ Result<RunSettings> settings_to_train(const RunOptions& options) {
 }
 
 // With a pre-made invite. The model is not built, so the checkpoint's stands in for it.
-Result<RunSettings> settings_to_meet(const RunOptions& options) {
+Result<RunSettings> settings_to_meet(const RunOptions& options, const Invite& invite) {
   ParticipationOptions own = options.participation;
-  std::string& folder = own.training.checkpoints;
+  const std::string& folder = own.training.checkpoints;
   if (auto problem = problem_with_resume(options.resume, folder)) return *problem;
+  if (!options.resume.empty()) return settings_to_train(options);
   if (auto problem = problem_with_new_plan(options)) return *problem;
-  if (folder.empty()) folder = options.resume;
   own.settings = completed(own.settings, settings_given(*own.command), own.training.batch);
   if (folder.empty()) return own.settings;
   const auto loaded = load_newest_checkpoint(folder);
   if (!loaded) return own.settings;
+  if (auto problem = problem_with_origin(loaded->checkpoint, invite, folder)) return *problem;
   const RunPlan& saved = loaded->checkpoint.plan;
   RunPlan plan = with_options(saved, own.plan);
   plan.grid = *first_grid(options);
@@ -156,7 +167,7 @@ std::optional<Error> problem_with_run(const RunOptions& options) {
   // This peer only joins, and the run says what it trains.
   if (invite && !is_premade(*invite)) return problem_with_own_data(own.training.data);
   if (auto problem = invite ? std::nullopt : check_entrance(own.peer)) return problem;
-  const auto settings = invite ? settings_to_meet(options) : settings_to_train(options);
+  const auto settings = invite ? settings_to_meet(options, *invite) : settings_to_train(options);
   if (!settings) return settings.error();
   if (auto problem = problem_with_choices(*settings, own.training.data)) return problem;
   return problem_with_data(*settings, own.training.data);

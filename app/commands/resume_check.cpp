@@ -50,6 +50,14 @@ std::optional<Error> problem_with_resume(const std::string& resume,
                "itself. Remove --resume.");
 }
 
+std::optional<Error> problem_with_origin(const Checkpoint& checkpoint, const Invite& invite,
+                                         const std::string& folder) {
+  if (checkpoint.run == invite.run) return std::nullopt;
+  return Error(ErrorCode::invalid_argument,
+               folder + " holds a checkpoint of a run with another invite. Pass another folder " +
+                   "with --checkpoints, or continue from it with --resume " + folder + ".");
+}
+
 Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,
                                          const ParticipationOptions& own) {
   auto saved = run_settings_from(of_checkpoint.settings);

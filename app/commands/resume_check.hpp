@@ -20,6 +20,10 @@ constexpr const char* adopted_setting = "rate-batch";
 // With a pre-made invite, only the folder of --checkpoints can be resumed.
 std::optional<Error> problem_with_resume(const std::string& resume, const std::string& checkpoints);
 
+// A leftover of another run must not replace this run's model, unless --resume asks for that.
+std::optional<Error> problem_with_origin(const Checkpoint& checkpoint, const Invite& invite,
+                                         const std::string& folder);
+
 // With a pre-made invite, every machine brings the whole plan, so the defaults must match the
 // checkpoint too. The learning rate may change. Requires: the options' settings are completed.
 Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,

@@ -31,13 +31,16 @@ constexpr const char* old_ones_go =
     "New checkpoints go into the same folder, which keeps only the newest (--keep). To keep the "
     "old ones, pass another folder with --checkpoints.";
 
+constexpr const char* starts_a_new_run =
+    " This starts a new run; if other peers are still training, join them instead.";
+
 // Whom a run is made for where nobody says it.
 constexpr std::uint32_t usual_company = 8;
 constexpr int most_peers = 1'000'000;  // for whom anybody may ask
 
 // A run that trains: anew, or on from a checkpoint, whose plan it takes.
 int start_training(const RunOptions& options, std::optional<Checkpoint> from, const Output& output,
-                   const Interrupt& interrupt) {
+                   const Interrupt& interrupt, const Invite* premade = nullptr) {
   const RunSettings& settings = options.participation.settings;
   const OwnData& data = options.participation.training.data;
   const auto learner = from ? make_learner_for(from->plan.model, settings, data, options.resume)
@@ -55,6 +58,11 @@ int start_training(const RunOptions& options, std::optional<Checkpoint> from, co
   }
   const auto folder = FolderLock::take(options.participation.training.checkpoints);
   if (!folder) return output.fail(folder.error());
+  if (premade) {
+    Assignment assignment{learner->get(), settings, std::move(from)};
+    return meet_and_train(options.participation, *premade, plan, std::move(assignment), output,
+                          interrupt);
+  }
   auto peer = Peer::start_run(std::move(plan), options.participation.peer, from ? from->step : 0);
   if (!peer) return output.fail(peer.error());
   return take_part(*peer, {learner->get(), settings, std::move(from)}, options.participation,
@@ -84,7 +92,8 @@ void change_on_resume(RunPlan& plan, RunSettings& settings, const ParticipationO
   }
 }
 
-int resume_run(RunOptions options, const Output& output, const Interrupt& interrupt) {
+int resume_run(RunOptions options, const Output& output, const Interrupt& interrupt,
+               const Invite* premade = nullptr) {
   auto loaded = checkpoint_to_resume(options.resume);
   if (!loaded) return output.fail(loaded.error());
   for (const std::string& skipped : loaded->skipped) output.warn(skipped);
@@ -92,13 +101,13 @@ int resume_run(RunOptions options, const Output& output, const Interrupt& interr
   if (!settings) return output.fail(settings.error());
   RunPlan& plan = loaded->checkpoint.plan;
   output.say(
-      fmt::format("Resuming from averaging step {} of {}, with its settings: mode {}, grid {}. "
-                  "This starts a new run; if other peers are still training, join them instead.",
-                  loaded->checkpoint.step, loaded->file, name_of(plan.mode), plan.grid.text()));
+      fmt::format("Resuming from averaging step {} of {}, with its settings: mode {}, grid {}.{}",
+                  loaded->checkpoint.step, loaded->file, name_of(plan.mode), plan.grid.text(),
+                  premade ? "" : starts_a_new_run));
   change_on_resume(plan, *settings, options.participation, output);
   if (options.participation.training.checkpoints == options.resume) output.say(old_ones_go);
   options.participation.settings = *std::move(settings);
-  return start_training(options, std::move(loaded->checkpoint), output, interrupt);
+  return start_training(options, std::move(loaded->checkpoint), output, interrupt, premade);
 }
 
 int start_averaging_check(const RunOptions& options, const std::optional<Invite>& invite,
@@ -181,8 +190,8 @@ int run_with_invite(RunOptions options, Invite invite, const Output& output,
     return join_run(options.participation, std::move(invite), std::move(own), output, interrupt);
   }
   if (auto problem = problem_with_resume(options.resume, folder)) return output.fail(*problem);
-  options.resume.clear();
   complete_settings(options, output);
+  if (!options.resume.empty()) return resume_run(std::move(options), output, interrupt, &invite);
   return run_with_premade(std::move(options), invite, output, interrupt);
 }
 

@@ -37,6 +37,10 @@ RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& lear
 int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
                      const Output& output);
 
+// Takes part in the run of a pre-made invite, and starts it with this plan if there is none.
+int meet_and_train(const ParticipationOptions& options, const Invite& invite, const RunPlan& plan,
+                   Assignment assignment, const Output& output, const Interrupt& interrupt);
+
 // Joins, resumes or starts the run of a pre-made invite. Returns the program's exit code.
 int run_with_premade(RunOptions options, const Invite& invite, const Output& output,
                      const Interrupt& interrupt);

@@ -45,6 +45,8 @@ std::string how_it_began(const Peer& peer, std::uint64_t own_step, const std::st
   return fmt::format("Resumed the run from averaging step {} in {}.", own_step, folder);
 }
 
+}  // namespace
+
 int meet_and_train(const ParticipationOptions& options, const Invite& invite, const RunPlan& plan,
                    Assignment assignment, const Output& output, const Interrupt& interrupt) {
   Arrival arrival{.plan = plan, .checkpoint_step = assignment.from ? assignment.from->step : 0};
@@ -60,8 +62,6 @@ int meet_and_train(const ParticipationOptions& options, const Invite& invite, co
   return take_part(*peer, std::move(assignment), options, output, interrupt);
 }
 
-}  // namespace
-
 int run_with_premade(RunOptions options, const Invite& invite, const Output& output,
                      const Interrupt& interrupt) {
   ParticipationOptions& own = options.participation;
@@ -69,6 +69,9 @@ int run_with_premade(RunOptions options, const Invite& invite, const Output& out
   const auto lock = FolderLock::take(folder);
   if (!lock) return output.fail(lock.error());
   std::optional<Checkpoint> from = newest_in(folder, output);
+  if (auto problem = from ? problem_with_origin(*from, invite, folder) : std::nullopt) {
+    return output.fail(*problem);
+  }
   const auto settings = from ? settings_to_continue(from->plan, own) : own.settings;
   if (!settings) return output.fail(settings.error());
   own.settings = *settings;

@@ -11,6 +11,7 @@
 #include "base/bytes.hpp"
 #include "checkpoint/divergence.hpp"
 #include "models/data/whole_file.hpp"
+#include "moshpit/meeting.hpp"
 
 namespace moshpit {
 namespace {
@@ -45,7 +46,10 @@ std::optional<Error> check_folder(const std::string& folder, const Peer& peer, s
                                     ". Pass --checkpoints a writable folder.");
   }
   const auto newest = load_newest_checkpoint(folder);
-  if (!newest || newest->checkpoint.run == peer.run()) return std::nullopt;
+  // The run of a pre-made invite keeps its id when it starts over.
+  if (!newest || (newest->checkpoint.run == peer.run() && !is_premade(peer.invite()))) {
+    return std::nullopt;
+  }
   if (!is_same_training(newest->checkpoint.plan, peer.plan())) {
     return Error(ErrorCode::invalid_argument,
                  fmt::format("{} belongs to a different training run ({}), and new checkpoints "
@@ -53,13 +57,7 @@ std::optional<Error> check_folder(const std::string& folder, const Peer& peer, s
                              newest->file, newest->checkpoint.plan.model));
   }
   if (newest->checkpoint.step <= step) return std::nullopt;
-  if (peer.started_the_run()) {
-    return Error(
-        ErrorCode::invalid_argument,
-        fmt::format("{} already holds a checkpoint at averaging step {}. Continue from it with "
-                    "'moshpit run --resume {}', or pass another folder with --checkpoints.",
-                    folder, newest->checkpoint.step, folder));
-  }
+  if (peer.started_the_run()) return already_holds_a_checkpoint(folder, newest->checkpoint.step);
   return Error(ErrorCode::invalid_argument,
                fmt::format("{} is from averaging step {}, ahead of this run at step {}. Join "
                            "later, or pass another folder with --checkpoints. If the run has "
@@ -79,6 +77,14 @@ std::optional<Error> check_files(const TrainingOptions& options, const Peer& pee
                                  std::uint64_t step) {
   if (!options.save.empty() && !can_write_file(options.save)) return not_written(options.save);
   return check_folder(options.checkpoints, peer, step);
+}
+
+Error already_holds_a_checkpoint(const std::string& folder, std::uint64_t step) {
+  return Error(
+      ErrorCode::invalid_argument,
+      fmt::format("{} already holds a checkpoint at averaging step {}. Continue from it with "
+                  "'moshpit run --resume {}', or pass another folder with --checkpoints.",
+                  folder, step, folder));
 }
 
 std::string unfinished(const std::string& file) { return file + ".unfinished"; }

@@ -15,6 +15,7 @@ namespace moshpit {
 // steps, can write what `options` names, and pushes out nothing that belongs to another training.
 std::optional<Error> check_files(const TrainingOptions& options, const Peer& peer,
                                  std::uint64_t step);
+Error already_holds_a_checkpoint(const std::string& folder, std::uint64_t step);
 
 // Where the parameters of a training lie that was to fill this file and has not come to its end.
 std::string unfinished(const std::string& file);

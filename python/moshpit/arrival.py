@@ -3,7 +3,7 @@
 from typing import Any, Optional
 
 from moshpit import Error
-from moshpit._moshpit import Checkpoint, Peer, RunPlan
+from moshpit._moshpit import Checkpoint, Peer, RunPlan, _is_of_invite
 from moshpit.log import logger
 from moshpit.own_folder import OwnFolder
 from moshpit.run_settings import RunSettings
@@ -22,9 +22,15 @@ def arrive(settings: RunSettings, model: Any,
         return peer, checkpoint
     plan = settings.new_plan(model)
     if folder and checkpoint:
+        if settings.invite and not _is_of_invite(checkpoint, settings.invite):
+            raise Error("invalid_argument", f"{folder.path} holds a checkpoint of a run with "
+                        "another invite: pass another folder as `checkpoints`. To start from its "
+                        "weights, load them with moshpit.load_state_dict().")
         plan = folder.plan_to_resume(checkpoint, plan)
     step = checkpoint.step if checkpoint else 0
     if step >= plan.steps:  # the other machines have probably finished too
+        if folder:
+            folder.close(None)  # a new checkpoint would carry the id of this peer's own run
         return Peer.start_run(plan, step), checkpoint
     if settings.invite:
         peer = Peer.meet(settings.invite, plan, step, on_wait=_tell, **settings.peer_options)

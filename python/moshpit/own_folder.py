@@ -1,7 +1,7 @@
 """OwnFolder: the checkpoints that one machine keeps for itself, with Optimizer(checkpoints=...)."""
 
-import contextlib
 import fcntl
+import os
 import time
 from typing import Optional
 
@@ -27,6 +27,8 @@ class OwnFolder:
         except OSError as error:
             raise Error("io", f"Cannot write checkpoints to {self.path} ({error.strerror}): pass a "
                               "writable folder as `checkpoints`.") from error
+        # A DataLoader's worker may outlive a killed trainer, and must not keep the lock.
+        os.register_at_fork(after_in_child=self._lock.close)
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
@@ -55,7 +57,7 @@ class OwnFolder:
                                     "or pass another folder as `checkpoints`.") from None
 
     def keep(self, trainer: Trainer, every: float) -> None:
-        if time.monotonic() - self._saved_at >= every:
+        if not self._lock.closed and time.monotonic() - self._saved_at >= every:
             self._save(trainer)
 
     def close(self, trainer: Optional[Trainer]) -> None:
@@ -65,8 +67,6 @@ class OwnFolder:
         with self._lock:
             if trainer is not None:
                 self._save(trainer)
-            with contextlib.suppress(OSError):  # a DataLoader's workers have the file open too
-                fcntl.flock(self._lock, fcntl.LOCK_UN)
 
     def _save(self, trainer: Trainer) -> None:
         if not trainer.has_state():

@@ -47,7 +47,8 @@ class PremadeInvite(OptimizerRuns):
             finals = [one.result()[2] for one in machines]
             self.assertEqual(finals, [finals[0]] * 3)
             # Nobody else is there, and a machine whose run is complete does not wait for them.
-            self.assertEqual(machine(folders[1], 16), (16, finals[0], finals[0]))
+            for _ in range(2):
+                self.assertEqual(machine(folders[1], 16), (16, finals[0], finals[0]))
 
     def test_the_page_shows_the_name_and_the_checkpoint(self):
         model = small_model()
@@ -64,11 +65,14 @@ class PremadeInvite(OptimizerRuns):
 
     def test_the_run_resumes_from_the_newest_checkpoint(self):
         older, newer = self.folder(), self.folder()
-        saved = {}
+        saved, invite = {}, new_invite()
         for folder, steps in ((older, 4), (newer, 12)):
             model = small_model()
-            saved[folder] = train(self.wrap(model, steps=steps, checkpoints=folder), model)
-        invite = new_invite()
+            first = self.wrap(model, steps=steps, checkpoints=folder, run=invite, listen="")
+            saved[folder] = train(first, model)
+            first.close()
+        with self.assertRaisesRegex(moshpit.Error, "another invite"):
+            self.wrap(small_model(), steps=100, checkpoints=newer, run=new_invite(), listen="")
         options = {"run": invite, "steps": 100, "listen": ""}
 
         def stay(folder):

@@ -96,7 +96,12 @@ class PremadeInvite(ProgramTest):
         invite = run("invite", "new", free_address()).stdout
         short = ("--hidden", "4", "--steps", "16", "--data", self.folder)
         saved = (*short, "--checkpoints", self.folder / "saved")
-        ordinary = events(run("run", *saved, "--json").stdout)[0]["invite"]
+        ordinary = events(run("run", *short, "--json").stdout)[0]["invite"]
+        self.assertEqual(run("run", *saved, MOSHPIT_INVITE=invite).returncode, 0)
+        another = run("invite", "new", free_address()).stdout
+        for command in (("run",), ("config", "show")):
+            self.refused(run(*command, *saved, MOSHPIT_INVITE=another), "another invite")
+            self.refused(run(*command, *saved), "already holds a checkpoint")
         for words in (saved, (*short, "--outbound-only"), (*short, "--advertise", "localhost")):
             result = run("config", "show", *words, MOSHPIT_INVITE=invite)
             self.assertEqual(result.returncode, 0, result.stderr)
@@ -121,10 +126,31 @@ class PremadeInvite(ProgramTest):
         self.assertEqual(resumed.returncode, 0, resumed.stderr)
         self.assertGreater(events(resumed.stdout)[0]["step"], 0)
 
+    def test_resume_keeps_the_settings_and_join_keeps_a_newer_checkpoint(self):
+        saved = self.folder / "saved"
+        options = ("--data", self.folder, "--cpu-limit", "0.02")
+        first = self.member(*self.command, "--lr", "0.01", "--checkpoints", saved,
+                            "--checkpoint-seconds", "0")
+        while step_of(pathlib.Path(first.next("checkpoint")["file"])) < 3:
+            pass
+        first.leave()
+        with mock.patch.dict(os.environ, MOSHPIT_INVITE=run("invite", "new", free_address()).stdout):
+            resumed = self.member("run", "--resume", saved, *options, "--checkpoint-seconds", "0")
+            self.assertGreaterEqual(resumed.next("member")["step"], 3)
+            self.refused(run(*self.command), "lr is 0.01 and not 0.05")
+            resumed.next("checkpoint")
+            resumed.leave()
+            self.member(*self.command, "--lr", "0.01", "--min-peers", "2").next("member")
+            self.refused(run("join", *options, "--checkpoints", saved), "ahead of this run")
+
     def test_a_missing_or_wrong_invite_is_named(self):
         file = self.folder / "invite"
         self.refused(run("invite", "new", "0.0.0.0:4000"), "0.0.0.0:4000")
         self.refused(run("join", MOSHPIT_INVITE=""), "MOSHPIT_INVITE", "--invite-file")
+        invite = run("invite", "new", free_address()).stdout.strip()
+        misplaced = run("status", "--invite-file", invite)
+        self.refused(misplaced, "MOSHPIT_INVITE")
+        self.assertNotIn(invite, misplaced.stderr)
         for command in ("run", "join", "status", "watch"):
             self.refused(run(command, "--invite-file", file), str(file), "No such file")
             self.refused(run(command, MOSHPIT_INVITE="moshpit2:abc"), "MOSHPIT_INVITE: ", "invalid")
