@@ -1,6 +1,6 @@
 // HandshakeGate: decides which incoming TLS handshakes a peer answers. Pure.
 //
-// A handshake costs the loop thread about a millisecond, which a round then lacks. A dialer that
+// A handshake costs the loop thread 1 to 3 ms, which a round then lacks. A dialer that
 // knows the run's secret shows a pass in its first message (tls.hpp), and is always answered. All
 // other dialers share one small budget, which exists so that a wrong invite or version gets a clear
 // error. Addresses play no part, so a flood cannot lock out a member behind the same NAT.
@@ -19,7 +19,7 @@ namespace moshpit {
 
 class HandshakeGate {
  public:
-  // Ten strangers a second take about 1 % of the loop's time.
+  // Ten strangers a second take 1 to 3 % of the loop's time.
   static constexpr Duration stranger_interval = std::chrono::milliseconds(100);
   // A whole job that starts with the wrong invite is told so.
   static constexpr std::int64_t stranger_burst = 64;
