@@ -384,7 +384,7 @@ step can run at a time. Do not call this while a Trainer uses the peer.)")
             return peer.serve_page(port ? std::to_string(*port) : std::get<std::string>(address));
           },
           py::arg("address") = 0,
-          R"(Serves the live page, /metrics and /healthz until this peer leaves, and returns the URL.
+          R"(Serves the live page, /metrics and /healthz until the peer leaves. Returns the URL.
 
 `address` is a port or "HOST:PORT". Without a host, only this machine can connect. Port 0 is any
 free port.)")

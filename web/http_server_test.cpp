@@ -13,16 +13,16 @@ HttpResponse echo_request(const HttpRequest& request) {
   return {.body = request.host + request.path};
 }
 
-class HttpClient {
+class HttpCaller {
  public:
-  HttpClient(const HttpServer& server, const std::string& request) {
+  HttpCaller(const HttpServer& server, const std::string& request) {
     const timeval timeout{30, 0};  // ends a test that would hang
     setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     const sockaddr_in address{AF_INET, htons(server.port()), {htonl(INADDR_LOOPBACK)}, {}};
     EXPECT_EQ(connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
     send(socket_, request.data(), request.size(), MSG_NOSIGNAL);
   }
-  ~HttpClient() { close(socket_); }
+  ~HttpCaller() { close(socket_); }
 
   // All that arrives until the server closes the connection.
   std::string response() const {
@@ -53,29 +53,29 @@ TEST(HttpServer, AnswersWholeRequestsThatOnlyRead) {
 
 TEST(HttpServer, RefusesALongRequestBeforeItEnds) {
   const auto server = HttpServer::open({"127.0.0.1", 0}, echo_request);
-  const HttpClient client(*server, "GET / HTTP/1.1\r\nX: " + std::string(request_size_limit, 'x'));
-  EXPECT_TRUE(client.response().starts_with("HTTP/1.1 431"));
+  const HttpCaller caller(*server, "GET / HTTP/1.1\r\nX: " + std::string(request_size_limit, 'x'));
+  EXPECT_TRUE(caller.response().starts_with("HTTP/1.1 431"));
 }
 
 TEST(HttpServer, ANewConnectionReplacesTheOldest) {
   const auto server = HttpServer::open({"127.0.0.1", 0}, echo_request, {2, std::chrono::hours(1)});
-  const HttpClient oldest(*server, "");
-  const HttpClient slow(*server, "GET /");
-  EXPECT_TRUE(HttpClient(*server, "GET /a HTTP/1.1\r\n\r\n").response().ends_with("/a"));
+  const HttpCaller oldest(*server, "");
+  const HttpCaller slow(*server, "GET /");
+  EXPECT_TRUE(HttpCaller(*server, "GET /a HTTP/1.1\r\n\r\n").response().ends_with("/a"));
   EXPECT_EQ(oldest.response(), "");
 }
 
 TEST(HttpServer, ClosesAnIdleConnection) {
   const auto server =
       HttpServer::open({"127.0.0.1", 0}, echo_request, {2, std::chrono::milliseconds(1)});
-  EXPECT_EQ(HttpClient(*server, "GET /").response(), "");
+  EXPECT_EQ(HttpCaller(*server, "GET /").response(), "");
 }
 
 TEST(HttpServer, SendsAResponseThatIsLargerThanTheSocketsBuffer) {
   const std::string body = std::string(std::size_t{8} << 20, 'x') + "end";
   const auto routes = [&body](const HttpRequest&) { return HttpResponse{.body = body}; };
   const auto server = HttpServer::open({"127.0.0.1", 0}, routes, {2, std::chrono::hours(1)});
-  EXPECT_TRUE(HttpClient(*server, "GET / HTTP/1.1\r\n\r\n").response().ends_with(body));
+  EXPECT_TRUE(HttpCaller(*server, "GET / HTTP/1.1\r\n\r\n").response().ends_with(body));
 }
 
 }  // namespace

@@ -13,8 +13,8 @@ namespace moshpit {
 
 class Helper {
  public:
-  // Uses `name`, `listen`, `advertise` and `bandwidth` of the options. Without them, it takes the port of
-  // a meeting point. Errors: invalid_argument, address_in_use, io.
+  // Uses `name`, `listen`, `advertise` and `bandwidth` of the options. By default it takes the port
+  // of a meeting point. Errors: invalid_argument, address_in_use, io.
   static Result<std::unique_ptr<Helper>> start(const Invite& invite, const PeerOptions& options);
   Helper(const Helper&) = delete;
   Helper& operator=(const Helper&) = delete;

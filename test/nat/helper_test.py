@@ -114,7 +114,7 @@ class BehindNat(HostsTest):
         self.assertLess(late_loss, (first_loss + loss) / 2)  # it began with a trained model
         trainers[2].wait_for("round", end_whole(3, 20))
         status = self.start("lab", invite, "status").wait_for("status")[0]
-        self.assertEqual(len(status["members"]), 3)
+        self.assertEqual((len(status["members"]), len(status["helpers"])), (3, 2))
 
         step = trainers[2].events("round")[-1]["step"]
         helpers[0].kill()
@@ -133,9 +133,14 @@ class BehindNat(HostsTest):
         first = self.start("lan", "", *ENDLESS, "--advertise", router)
         invite = first.wait_for("member")[0]["invite"]
         neighbour = self.start("lan", invite, "join", "--cpu-limit", "0.1")
-        self.assertTrue(neighbour.wait_for("member")[0]["addresses"])
+        inside = neighbour.wait_for("member")[0]
+        self.assertTrue(inside["addresses"])
         outsider = self.start("home", invite, "join", "--cpu-limit", "0.1")
         outsider.wait_for("round", end_whole(3, 40))
+        status = self.start("home", invite, "status").wait_for("status")[0]
+        path = {"from": outsider.events("member")[0]["peer"], "to": inside["peer"],
+                "address": inside["addresses"][0], "relayed": False}
+        self.assertEqual(status["unreachable"], [path])
 
 
 if __name__ == "__main__":
