@@ -157,7 +157,7 @@ class Network {
   // link, or acknowledged what was sent to a frozen process, this peer's own network works.
   bool seems_without_line() const;
   // Peers that have no link, and whose last one ended within the past minute because their machine
-  // fell silent. A killed process closes its links instead. Of observers only the last helper counts.
+  // fell silent. A killed process closes its links instead. No observer counts but the last helper.
   std::vector<Contact> silenced() const;
   // Of a peer that lives, as others have it: whether there is no direct way to it from here. One
   // that was dialled in vain is dialled once more when it is asked about: it may have been dead
