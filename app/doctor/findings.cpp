@@ -79,8 +79,7 @@ Diagnosis diagnosis_of(const Address& address, const Error& error, bool is_prema
       return {"wrong_secret", "is a peer of another run: it does not accept this invite's secret.",
               "Use the same invite on all machines, or stop the other run's peer."};
     case DialFailure::version:
-      return {"version", "speaks another protocol version. " + error.message(),
-              "Compare 'moshpit --version' on both machines, and upgrade the older one."};
+      return {"version", "speaks another protocol version.", error.message()};
     case DialFailure::itself:
       return {"this_machine", "is this machine, and no peer listens there yet.", start + "."};
     case DialFailure::other:

@@ -26,6 +26,8 @@ constexpr Duration between_looks_for_a_run = std::chrono::milliseconds(500);
 // A large run would give a long report, and notice the probes.
 constexpr std::size_t most_peers_examined = 16;
 constexpr std::size_t most_peers_measured = 4;
+// The shortest counts, because a busy machine delays some.
+constexpr int round_trips_timed = 4;
 // As many as a joining peer asks.
 constexpr std::size_t most_dial_backs = 3;
 
@@ -136,9 +138,19 @@ class Examiner {
     if (!linked || !as_it_says) co_return;
     peer.contact = *as_it_says;
     peer.reached = true;
-    peer.round_trip = network_.round_trip(id);
     if (network_.is_observer(id)) peer.kind = PeerKind::observer;
     if (network_.is_helper(id)) peer.kind = PeerKind::helper;
+    for (int i = 0; i < round_trips_timed; ++i) co_await time_round_trip(peer);
+  }
+
+  // Every peer answers at once that it does not understand this question, also to a watcher.
+  Task<> time_round_trip(ExaminedPeer& peer) {
+    const Time began = network_.loop().now();
+    const Time until = began + network_.patience(peer.contact.id);
+    Bytes question(1);
+    const auto answer = co_await network_.ask(peer.contact, Protocol::probe, question, until);
+    const Duration took = network_.loop().now() - began;
+    if (answer) peer.round_trip = std::min(took, peer.round_trip.value_or(took));
   }
 
   // Those outside of this machine's network come first: they say more.
