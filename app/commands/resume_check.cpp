@@ -60,14 +60,15 @@ std::optional<Error> problem_with_origin(const Checkpoint& checkpoint, const Inv
 
 Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,
                                          const ParticipationOptions& own) {
-  auto saved = run_settings_from(of_checkpoint.settings);
-  if (!saved) return in_folder(own.training.checkpoints, "Another program wrote the checkpoint.");
-  saved->rate = own.settings.rate;
+  const auto read = run_settings_from(of_checkpoint.settings);
+  if (!read) return in_folder(own.training.checkpoints, "Another program wrote the checkpoint.");
+  RunSettings saved = *read;
+  saved.rate = own.settings.rate;
   std::vector<std::string> compared = settings_given(*own.command);
   for (const RunSetting& one : run_settings()) {
     if (one.name != adopted_setting) compared.push_back(one.name);
   }
-  const std::string conflict = difference(*saved, own.settings, compared);
+  const std::string conflict = difference(saved, own.settings, compared);
   if (conflict.empty()) return saved;
   return in_folder(own.training.checkpoints, "The checkpoint's " + conflict + ".");
 }
