@@ -155,6 +155,7 @@ TEST_F(TcpTransportTest, WhatIsAdvertisedHidesNoOtherAddress) {
   const Address outside{"203.0.113.9", 4000};
   bob.transport().advertise(outside);
   EXPECT_EQ(bob.transport().addresses(), with_advertised(outside, own));
+  EXPECT_TRUE(bob.transport().moved()) << "other peers must hear of the new address";
   EXPECT_FALSE(bob.transport().moved());
 }
 
