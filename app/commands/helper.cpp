@@ -2,7 +2,6 @@
 #include "peer/helper.hpp"
 
 #include <chrono>
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -15,6 +14,7 @@
 #include "app/options/name_option.hpp"
 #include "app/system/interrupt.hpp"
 #include "app/system/output.hpp"
+#include "app/training/progress_lines.hpp"
 
 namespace moshpit {
 namespace {
@@ -38,12 +38,11 @@ void tell_helper_status(const Helper& helper, const HelperStatus& status, const 
                 {"trainers", status.trainers},
                 {"outbound_only", status.outbound_only},
                 {"bytes_relayed", status.bytes_relayed}});
-  const std::time_t now = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
   output.say(fmt::format(
-      "{:%FT%TZ} Helper at {}: {} trainers connected, {} of them outbound-only; "
+      "{} Helper at {}: {} trainers connected, {} of them outbound-only; "
       "{:.1f} MB relayed.",
-      fmt::gmtime(now), status.addresses.empty() ? "no address" : status.addresses[0],
-      status.trainers, status.outbound_only, static_cast<double>(status.bytes_relayed) / 1e6));
+      timestamp(), status.addresses.empty() ? "no address" : status.addresses[0], status.trainers,
+      status.outbound_only, static_cast<double>(status.bytes_relayed) / 1e6));
 }
 
 int run_helper(const HelperOptions& options) {

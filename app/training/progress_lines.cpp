@@ -5,13 +5,14 @@
 
 namespace moshpit {
 
-std::string timestamp(std::chrono::system_clock::time_point time) {
-  const std::time_t since_epoch = std::chrono::system_clock::to_time_t(time);
+std::string timestamp(std::time_t time) {
   std::tm parts{};
-  gmtime_r(&since_epoch, &parts);
+  gmtime_r(&time, &parts);
   std::array<char, 32> text{};
   return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &parts)};
 }
+
+std::string timestamp() { return timestamp(std::time(nullptr)); }
 
 std::optional<std::string> ProgressLines::line(const std::string& progress, Kind kind,
                                                Clock::time_point now, const std::string& time) {

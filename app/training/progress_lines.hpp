@@ -3,13 +3,16 @@
 #pragma once
 
 #include <chrono>
+#include <ctime>
 #include <optional>
 #include <string>
 
 namespace moshpit {
 
 // In UTC, so that the logs of different machines compare: "2026-01-31T09:30:00Z".
-std::string timestamp(std::chrono::system_clock::time_point time);
+std::string timestamp(std::time_t time);
+// The same for the present. It is only for people to read: the clocks of machines differ.
+std::string timestamp();
 
 class ProgressLines {
  public:

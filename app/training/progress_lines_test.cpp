@@ -17,7 +17,7 @@ TEST(ProgressLines, ALogGetsFewLinesAndEachWithItsTime) {
   ProgressLines terminal(false);
   EXPECT_EQ(terminal.line("a", Kind::usual, start, "T"), "a");
   EXPECT_EQ(terminal.line("b", Kind::usual, start, "T"), "b");
-  EXPECT_EQ(timestamp(std::chrono::system_clock::from_time_t(86'461)), "1970-01-02T00:01:01Z");
+  EXPECT_EQ(timestamp(86'461), "1970-01-02T00:01:01Z");
 }
 
 }  // namespace

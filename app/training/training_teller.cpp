@@ -65,7 +65,7 @@ void TrainingTeller::tell_progress(double loss, ProgressLines::Kind kind) {
   peer_.publish_progress(steps, loss);
   isolation_.look();
   const Snapshot snapshot = peer_.snapshot();
-  const std::string time = timestamp(std::chrono::system_clock::now());
+  const std::string time = timestamp();
   output_.event({{"event", "progress"},
                  {"time", time},
                  {"peer", peer_.id().text()},

@@ -46,6 +46,11 @@ bool is_of_the_run(const RunPlan& plan, const Application& application) {
   return !invite || invite->watch_only || name_of_run(plan, invite->secret) == invite->run;
 }
 
+std::optional<Error> conflict_with(const RunPlan& run, const Application& application) {
+  if (auto conflict = disagreement(run, application.model, application.elements)) return conflict;
+  return application.objection ? application.objection(run) : std::nullopt;
+}
+
 Error another_plan(const Contact& member) {
   return Error(
       ErrorCode::refused,
@@ -108,9 +113,7 @@ Task<Result<PlanAnswer>> Entrance::try_all(const Application& application, Time 
     if (!answer) continue;
     ++heard;
     if (*answer) {
-      const RunPlan& told = (*answer)->plan.plan;
-      auto conflict = disagreement(told, application.model, application.elements);
-      if (!conflict && application.objection) conflict = application.objection(told);
+      auto conflict = conflict_with((*answer)->plan.plan, application);
       if (conflict) co_return *std::move(conflict);
       auto plan = co_await enter_through(**std::move(answer), application, deadline);
       if (plan) co_return *std::move(plan);

@@ -13,9 +13,11 @@ BANNED_EVERYWHERE = [
      r".*", r"$^",
      "differs between standard libraries: use Random"),
     (r"(?<![\w.])s?rand\s*\(", r".*", r"$^", "use the loop's Random"),
-    (r"\bsystem_clock\b|\bgettimeofday\b|\b(local|gm)time(_r)?\b|\bstd::time\s*\(", r".*", r"$^",
+    (r"\bsystem_clock\b|\bgettimeofday\b|\b(local|gm)time(_r)?\b|\bstd::time\s*\(", r".*",
+     r"app/training/progress_lines\.cpp",  # timestamps for people
      "no wall clock: clocks of peers differ by days"),
-    (r"\bthis_thread::sleep_\w+|(^|[;{}(=!:])\s*(u|nano)?sleep\s*\(", r".*", r"$^",
+    (r"\bthis_thread::sleep_\w+|(^|[;{}(=!:])\s*(u|nano)?sleep\s*\(", r".*",
+     r"src/peer/meeting\.cpp",  # the caller's thread, between two peers that each have a loop
      "nobody sleeps; a coroutine waits for the loop"),
     (r"(?<!_)\bassert\s*\(", r".*", r"$^", "a bug asserts in every build: MOSHPIT_ASSERT"),
 ]
@@ -43,8 +45,9 @@ BANNED_IN_PRODUCT = [
      LIBRARY, r"src/base/assert\.hpp|include/moshpit/result\.hpp", "the library does not print"),
     (r"\bNDEBUG\b", ALL_BUT_TESTS, r"$^", "one code for every build"),
     (r"\bgetenv\b", ALL_BUT_TESTS,
-     r"app/(options/layers|system/terminal)\.cpp|src/base/spill_file\.cpp",
-     "no setting comes from the environment but the program's options and TMPDIR"),
+     r"app/(options/layers|system/terminal|commands/given_invite)\.cpp|"
+     r"src/base/(spill_file|typed_path)\.cpp",
+     "no setting comes from the environment but the program's options, paths and TMPDIR"),
     (r"\bunordered_(multi)?(map|set)\b",
      r"src/(?!base/|loop/|codec/|torch/)|sim/|" + EXPERIMENTS, r"$^",
      "its order differs between libraries and runs"),
