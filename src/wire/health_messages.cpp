@@ -10,9 +10,10 @@
 namespace moshpit {
 namespace {
 
-// With these, the longest progress record stays below record_value_limit.
+// The rest of the longest progress record fits into what this leaves of record_value_limit.
+constexpr std::size_t health_size_limit = 640;
 constexpr std::size_t waiting_text_limit = 128;
-constexpr std::size_t unreached_address_limit = 56;  // an IPv6 address with its port has 47
+constexpr std::size_t unreached_address_limit = 80;  // a cloud machine's DNS name has about 60
 
 // 35 years, which nanoseconds can still hold.
 constexpr std::int64_t most_microseconds = std::int64_t{1} << 50;
@@ -83,6 +84,9 @@ Bytes encode(const PeerHealth& health) {
   if (health.checkpoint_age) {
     message.mutable_checkpoint()->set_age(to_microseconds(*health.checkpoint_age));
     message.mutable_checkpoint()->set_step(health.checkpoint_step);
+  }
+  while (message.ByteSizeLong() > health_size_limit && message.unreached_size() > 0) {
+    message.mutable_unreached()->RemoveLast();
   }
   return serialise(message);
 }

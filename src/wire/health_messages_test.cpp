@@ -64,6 +64,7 @@ TEST(HealthMessages, TheLongestRecordFitsIntoTheDirectory) {
   progress.health.awaited.assign(100, {most, Duration::max()});
   progress.health.unreached.assign(100, {most, text, true});
   EXPECT_LE(encode(progress).size(), record_value_limit);
+  EXPECT_FALSE(decode_progress(encode(progress))->health.unreached.empty());
 }
 
 TEST(HealthMessages, TextFromOthersIsMadePlain) {
