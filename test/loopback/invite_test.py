@@ -134,7 +134,8 @@ class PremadeInvite(ProgramTest):
         while step_of(pathlib.Path(first.next("checkpoint")["file"])) < 3:
             pass
         first.leave()
-        with mock.patch.dict(os.environ, MOSHPIT_INVITE=run("invite", "new", free_address()).stdout):
+        another = run("invite", "new", free_address()).stdout
+        with mock.patch.dict(os.environ, MOSHPIT_INVITE=another):
             resumed = self.member("run", "--resume", saved, *options, "--checkpoint-seconds", "0")
             self.assertGreaterEqual(resumed.next("member")["step"], 3)
             self.refused(run(*self.command), "lr is 0.01 and not 0.05")
