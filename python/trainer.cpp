@@ -8,8 +8,8 @@
 #include <thread>
 #include <type_traits>
 
+#include "moshpit/present_members.hpp"
 #include "moshpit/typed_path.hpp"
-#include "peer/present_members.hpp"
 #include "python/conversions.hpp"
 #include "python/module.hpp"
 

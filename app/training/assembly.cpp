@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 #include <map>
 
-#include "peer/present_members.hpp"
+#include "moshpit/present_members.hpp"
 
 namespace moshpit {
 namespace {
