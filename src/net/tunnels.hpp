@@ -1,5 +1,5 @@
 // Tunnels: a peer's links through helpers, to peers that it cannot dial. The Network uses them like
-// any other link. Pure part: tunnel.hpp; forwarder.hpp is the helper's side. One thread: the
+// any other link. Pure parts: tunnel.hpp; forwarder.hpp is the helper's side. One thread: the
 // loop's.
 //
 // Each end signs the tunnel's number, so a helper cannot open one in another peer's name. It can

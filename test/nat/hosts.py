@@ -14,7 +14,8 @@ def why_unavailable():
     """A sentence if this machine cannot make such hosts, else an empty string."""
     if os.geteuid() != 0 or not shutil.which("ip") or not shutil.which("nft"):
         return "Test hosts need root, iproute2 and nftables."
-    probe = ["unshare", "--net", "nft", "table ip n { chain c { type nat hook input priority 0; }; }"]
+    rule = "table ip n { chain c { type nat hook input priority 0; }; }"
+    probe = ["unshare", "--net", "nft", rule]
     result = subprocess.run(probe, capture_output=True, text=True, check=False)
     return f"Test hosts need NAT in namespaces: {result.stderr}" if result.returncode else ""
 
@@ -59,12 +60,13 @@ class Hosts:
         address = self.public(router, number)
         self.add(name)
         forward = f"iifname eth0 tcp dport {forwarded_port} dnat to {inside}.2;"
+        forward = forward if forwarded_port else ""
         self.shell(router, f"""
             ip link add lan type veth peer eth0 netns {self.prefix}{name}
             ip addr add {inside}.1/24 dev lan; ip link set lan up
             echo 1 > /proc/sys/net/ipv4/ip_forward
             nft 'table ip nat {{
-              chain in {{ type nat hook prerouting priority -100; {forward if forwarded_port else ""} }}
+              chain in {{ type nat hook prerouting priority -100; {forward} }}
               chain out {{ type nat hook postrouting priority 100; oifname eth0 masquerade; }}
               chain wall {{ type filter hook input priority 0; iifname eth0 drop; }}
             }}'""")

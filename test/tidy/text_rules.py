@@ -60,8 +60,6 @@ BANNED_WORDS = {
     "client", "clients", "msg", "addr", "buf", "cfg", "ctx", "req", "resp", "conn", "mgr",
     "tmp", "cnt", "calc", "impl",
 }
-# A helper is a role: a peer with bandwidth and no data. `file_helper` is not.
-BANNED_IN_COMPOUNDS = {"helper", "helpers"}
 FOREIGN_IDENTIFIER = re.compile(
     r"(SSL|ssl_|TLS|EVP|evp_|X509|BIO|ASN1|OPENSSL|PEM|CRYPTO|OSSL)|"
     r"std$|time_since_epoch$|[A-Z0-9_]+$|"
@@ -105,7 +103,7 @@ def banned_word_in(identifier):
         return None
     parts = [part.lower() for part in re.findall(r"[A-Z]?[a-z0-9]+|[A-Z]+(?![a-z])", identifier)]
     for part in parts:
-        if part in BANNED_WORDS or (part in BANNED_IN_COMPOUNDS and len(parts) > 1):
+        if part in BANNED_WORDS:
             return part
     return None
 

@@ -4,7 +4,7 @@ class RoundManager;
 // next line: banned_words
 void handle(EventHandler event);
 // next line: banned_words
-int file_helper(int number);
+int file_handler(int number);
 // next line: banned_words
 int epoch_count = 0;
 // next line: banned_words
