@@ -32,6 +32,11 @@ std::string read_count(std::string& value) {
   return "";
 }
 
+// A seed is any number, and a negative one wraps around.
+std::string read_seed(std::string& value) {
+  return value.starts_with('-') ? "" : read_count(value);
+}
+
 std::string read_size(std::string& value) {
   const auto size = typed_size(value);
   if (!size) return size.error().message();
@@ -73,6 +78,7 @@ std::string read_path(std::string& value) {
 
 ValueReader reader_for(const CLI::Option& option) {
   if (std::ranges::count(path_options, option.get_name()) > 0) return read_path;
+  if (option.get_name() == "--seed") return read_seed;
   const std::string type = option.get_type_name();  // such as "UINT:INT in [1 - 8]"
   if (type.find("SIZE") != std::string::npos) return read_size;
   if (type.starts_with("UINT") || type.starts_with("INT")) return read_count;

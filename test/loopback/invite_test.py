@@ -94,7 +94,7 @@ class PremadeInvite(ProgramTest):
 
     def test_config_show_agrees_with_run(self):
         invite = run("invite", "new", free_address()).stdout
-        short = ("--hidden", "4", "--steps", "16", "--data", self.folder)
+        short = ("--hidden", "4", "--steps", "16", "--seed", "-1", "--data", self.folder)
         saved = (*short, "--checkpoints", self.folder / "saved")
         ordinary = events(run("run", *short, "--json").stdout)[0]["invite"]
         self.assertEqual(run("run", *saved, MOSHPIT_INVITE=invite).returncode, 0)
