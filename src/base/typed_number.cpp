@@ -103,7 +103,7 @@ Result<std::uint64_t> typed_size(std::string_view text) {
   auto quantity = quantity_in(text);
   if (quantity) apply_prefix(*quantity, 1024);
   if (!quantity || !(quantity->unit.empty() || lower_case(quantity->unit) == "b")) {
-    return unreadable(text, "is not a size, such as 4096, 64M or 1.5GiB");
+    return unreadable(text, "is not a size with a known unit, such as 4096, 64M or 1.5GiB");
   }
   return rounded_up(text, quantity->number);
 }
