@@ -66,11 +66,16 @@ class PremadeInvite(OptimizerRuns):
     def test_the_run_resumes_from_the_newest_checkpoint(self):
         older, newer = self.folder(), self.folder()
         saved, invite = {}, new_invite()
-        for folder, steps in ((older, 4), (newer, 12)):
+
+        def train_alone(folder, steps):
             model = small_model()
-            first = self.wrap(model, steps=steps, checkpoints=folder, run=invite, listen="")
-            saved[folder] = train(first, model)
-            first.close()
+            with wrap(model, steps=steps, checkpoints=folder, run=invite, listen="") as optimizer:
+                return train(optimizer, model)
+
+        for folder, steps in ((older, 4), (newer, 12)):
+            process = self.fork(train_alone, folder, steps)
+            saved[folder] = process.result()
+            process.exit_code()  # frees the meeting point's port
         with self.assertRaisesRegex(moshpit.Error, "another invite"):
             self.wrap(small_model(), steps=100, checkpoints=newer, run=new_invite(), listen="")
         options = {"run": invite, "steps": 100, "listen": ""}
