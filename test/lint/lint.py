@@ -37,6 +37,9 @@ COMPILER_ERROR = "clang-diagnostic-error"
 
 ANALYZER = "clang-analyzer-"
 USING_CHECK = "misc-unused-using-decls"
+# Each assertion doubles the paths through a test, so the analyzer uses up any budget there. Its
+# default of 225,000 steps for each function takes four times as long as this one.
+TEST_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000"]
 
 # The analyzer needs seconds to parse these for each file. From so many files on, it saves time to
 # precompile them.
@@ -126,7 +129,8 @@ def unit_passes(unit: list[str], files: list[str]) -> bool:
 def file_passes(path: str, files: list[str], checks: list[str], flags: list[str]) -> bool:
     if not re.search(r"\busing (?!namespace )[^=;]+;", (ROOT / path).read_text()):
         checks = [check for check in checks if check != USING_CHECK]  # saves a walk of all headers
-    return report(*clang_tidy(path, files, ["-*", *checks], flags))
+    budget = TEST_BUDGET if is_test(path) else []
+    return report(*clang_tidy(path, files, ["-*", *checks], [*flags, *budget]))
 
 
 def main_file_checks() -> list[str]:
