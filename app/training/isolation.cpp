@@ -30,11 +30,11 @@ void Isolation::take(const std::string& advice) {
   output_.say((advice.empty() ? "Others can connect to this peer now." : advice) + "\n");
 }
 
-void Isolation::partition_changed(const Notice& notice) const {
+void Isolation::partition_changed(const PartitionNotice& notice) const {
   nlohmann::json peers = nlohmann::json::array();
   for (const PeerId& peer : notice.peers) peers.push_back(peer.text());
   output_.event({{"event", "partition"},
-                 {"healed", notice.kind == NoticeKind::healed},
+                 {"healed", notice.healed},
                  {"peers", peers},
                  {"message", notice.sentence}});
   output_.say(notice.sentence);

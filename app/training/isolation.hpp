@@ -22,7 +22,7 @@ class Isolation {
   // The advice of this moment, as look() gets it from the peer; empty while others can connect.
   void take(const std::string& advice);
   void round_ended(const RoundReport& report);
-  void partition_changed(const Notice& notice) const;
+  void partition_changed(const PartitionNotice& notice) const;
 
  private:
   void tell_of_unreachable(const RoundReport& report);

@@ -20,11 +20,8 @@ constexpr auto invite_every = 5min;
 }  // namespace
 
 void TrainingTeller::tell_rounds() {
+  for (const auto& partition : peer_.poll_partitions()) isolation_.partition_changed(partition);
   for (const Notice& notice : peer_.poll_notices()) {
-    if (notice.kind != NoticeKind::round) {
-      isolation_.partition_changed(notice);
-      continue;
-    }
     output_.event(round_event(notice.report));
     isolation_.round_ended(notice.report);
   }

@@ -106,17 +106,16 @@ struct RunProgress {
   std::string sentence;  // "1480 of 4096 samples by 7 peers, 310 samples/s: 8.4 s to go"
 };
 
-enum class NoticeKind : std::uint8_t {
-  round,      // has ended
-  partition,  // a quarter or more of the peers have fallen silent together
-  healed,     // they, or some of them, answer again
-};
-
-// Something that happened, with a sentence for a person.
+// A round that ended, with a sentence for a person.
 struct Notice {
   std::string sentence;
-  RoundReport report;  // of a round
-  NoticeKind kind = NoticeKind::round;
+  RoundReport report;
+};
+
+// A quarter or more of the peers have fallen silent together, or some of them answer again.
+struct PartitionNotice {
+  std::string sentence;
+  bool healed = false;
   std::vector<PeerId> peers{};  // who fell silent, or who is back
 };
 
@@ -298,10 +297,12 @@ class Peer {
   // The same for the run's helpers, which members() leaves out.
   std::vector<MemberStatus> helpers() const;
 
-  // The rounds and partitions since the last call, oldest first. At most 1,024 are kept;
+  // The rounds that ended since the last call, oldest first. At most 1,024 are kept;
   // notices_dropped() counts the others.
   std::vector<Notice> poll_notices();
   std::uint64_t notices_dropped() const;
+  // The same for network partitions and their healing.
+  std::vector<PartitionNotice> poll_partitions();
 
   Snapshot snapshot() const;
 

@@ -44,26 +44,28 @@ std::string describe(const RoundReport& report) {
 
 void NoticeBoard::round_ended(const RoundReport& report, const WeightedVector&) {
   const std::lock_guard lock(mutex_);
-  add({describe(report), report});
+  notices_.push_back({describe(report), report});
+  chunks_ += report.chunks.size();
+  while (notices_.size() > notices_kept || (chunks_ > chunks_kept && notices_.size() > 1)) {
+    drop_first();
+  }
 }
 
 void NoticeBoard::post(const PartitionNews& news) {
   const std::lock_guard lock(mutex_);
   about_partition_ = describe(news);
-  add({about_partition_, {}, news.healed ? NoticeKind::healed : NoticeKind::partition, news.peers});
+  if (partitions_.size() == notices_kept) partitions_.erase(partitions_.begin());
+  partitions_.push_back({about_partition_, news.healed, news.peers});
+}
+
+std::vector<PartitionNotice> NoticeBoard::take_partitions() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(partitions_, {});
 }
 
 std::string NoticeBoard::about_partition() const {
   const std::lock_guard lock(mutex_);
   return about_partition_;
-}
-
-void NoticeBoard::add(Notice notice) {
-  chunks_ += notice.report.chunks.size();
-  notices_.push_back(std::move(notice));
-  while (notices_.size() > notices_kept || (chunks_ > chunks_kept && notices_.size() > 1)) {
-    drop_first();
-  }
 }
 
 void NoticeBoard::drop_first() {

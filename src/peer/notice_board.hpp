@@ -25,17 +25,18 @@ class NoticeBoard final : public RoundObserver {
   void post(const PartitionNews& news);
 
   std::vector<Notice> take();
-  std::string about_partition() const;  // the latest sentence, also after take()
+  std::vector<PartitionNotice> take_partitions();
+  std::string about_partition() const;  // the latest sentence, also after it was taken
   std::uint64_t dropped() const;
 
  private:
   mutable std::mutex mutex_;
-  void add(Notice notice);
   void drop_first();
 
   std::deque<Notice> notices_;
   std::size_t chunks_ = 0;  // in their reports
   std::uint64_t dropped_ = 0;
+  std::vector<PartitionNotice> partitions_;
   std::string about_partition_;
 };
 

@@ -49,8 +49,9 @@ class SplitRun {
   // What the peer has reported since the last call, as in "partition 2, healed 2, ".
   std::string reports_of(std::size_t peer) {
     std::string text;
-    for (const Notice& notice : reporters_.at(peer)->notices.take()) {
-      text += notice.kind == NoticeKind::healed ? "healed " : "partition ";
+    EXPECT_TRUE(reporters_.at(peer)->notices.take().empty());  // those are rounds only
+    for (const PartitionNotice& notice : reporters_.at(peer)->notices.take_partitions()) {
+      text += notice.healed ? "healed " : "partition ";
       text += std::to_string(notice.peers.size()) + ", ";
     }
     return text;
