@@ -154,6 +154,22 @@ TEST(Tunnel, ACloseTakesEffectAfterWhatWasSentBeforeIt) {
   EXPECT_EQ(pair.received.size(), 1U);
 }
 
+TEST(Tunnel, ABulkFrameWaitsForTheControlFrameBeforeIt) {
+  TunnelPair pair;
+  const std::vector<Bytes> frames{numbered_frame(1, 10), numbered_frame(2, 10)};
+  pair.route(1, false);
+  pair.ends[0].send(frames[0], false);
+  pair.ends[0].send(frames[1], true);
+  pair.collect();
+  auto& at_helper = pair.held[{helper_number(0), 1}];
+  at_helper.pop_front();  // the control segment is lost
+  pair.deliver_all({0});
+  EXPECT_TRUE(pair.received.empty());
+  pair.route(0, true);
+  pair.deliver_all({0});
+  EXPECT_TRUE(pair.received == frames);
+}
+
 TEST(Tunnel, EndsWithItsLastHelper) {
   TunnelPair pair;
   pair.route(0, false);
