@@ -77,9 +77,8 @@ TEST(LocalBatches, ARestEndsWhenTheOthersCallToTheLastStep) {
     compute_for(2ms);
     peer.meet(2, 0s);
   });
-  const auto began = Clock::now();
-  EXPECT_FALSE(compute(peer, learner, 1e-4)) << "there is no time for the rest of the batch";
-  EXPECT_LT(Clock::now() - began, 10s) << "a whole rest takes 20";
+  // A whole rest would take more than five hours.
+  EXPECT_FALSE(compute(peer, learner, 1e-7)) << "there is no time for the rest of the batch";
 }
 
 }  // namespace

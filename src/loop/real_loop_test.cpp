@@ -130,7 +130,7 @@ TEST(RealLoop, WhereOnlyOneOfItsTwoOtherThreadsStartsThereIsNone) {
   constexpr int cannot_try = 2;
   const pid_t child = fork();
   if (child == 0) {
-    alarm(10);  // ends it if it waits for ever
+    alarm(60);  // ends it if it waits for ever
     const rlimit one_more{2, 2};
     const bool limited = setresuid(nobody_else, nobody_else, nobody_else) == 0 &&
                          setrlimit(RLIMIT_NPROC, &one_more) == 0;

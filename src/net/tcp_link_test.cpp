@@ -108,9 +108,43 @@ TEST_P(TcpLinkTest, LinksOfAPeerShareItsLimitInEachDirection) {
   }
 }
 
-Task<bool> pause(Loop& loop, Duration duration) {
-  co_await loop.sleep_for(duration);
-  co_return true;
+// Runs the loop on a clock that moves one tick per turn, so that time in which this process does
+// not run does not count. A turn takes at least a tick, so the kernel's timers are never late.
+void run_ticks(TcpStage& stage, Duration duration) {
+  constexpr Duration tick = 2ms;
+  for (Duration passed{0}; passed < duration; passed += tick) {
+    stage.real().context().run_for(tick);
+    stage.real().context().poll();
+    stage.loop().advance(stage.in(tick));
+    stage.loop().run_ready();
+  }
+}
+
+Task<> receive_frame(Link& link, std::optional<Bytes>& out) {
+  auto frame = co_await link.receive();  // no deadline: the test destroys the task
+  out = std::move(frame);
+}
+
+TEST_P(TcpLinkTest, ALimitedLinkUsesItsBandwidth) {
+  constexpr std::uint64_t speed = megabyte;
+  for (const BandwidthLimit limit : {BandwidthLimit{speed, 0}, {0, speed}, {speed, speed}}) {
+    Bandwidth bandwidth(limit);
+    TcpPeer slow(stage_, Address{"127.0.0.1", 0}, Cover::encrypted, bandwidth);
+    const auto near = stage_.run(slow.transport().dial(ann_.address(), {}, stage_.late())).value();
+    const auto far = stage_.run(ann_.next_link());
+    for (Link* link : {near.get(), far.get()}) {
+      link->set_frame_limit(megabyte);
+      link->send(Bytes(speed / 2), Priority::bulk);
+    }
+    std::optional<Bytes> here;
+    std::optional<Bytes> there;
+    TaskGroup tasks(stage_.loop());
+    tasks.spawn(receive_frame(*near, here));
+    tasks.spawn(receive_frame(*far, there));
+    const Time end = stage_.in(3 * 500ms);
+    while (!(here && there) && stage_.loop().now() < end) run_ticks(stage_, 10ms);
+    EXPECT_TRUE(here && there) << limit.up << " up, " << limit.down << " down";
+  }
 }
 
 // A read of 64 KiB is followed by a pause of a second.
@@ -121,29 +155,28 @@ TEST_P(TcpLinkTest, WhatThisPeerDoesNotReadYetIsNoSilence) {
   const auto far = stage_.run(ann_.next_link());
   near->set_frame_limit(megabyte);
   far->send(Bytes(megabyte), Priority::bulk);
-  while (near->last_moved() == Time{}) stage_.run(pause(stage_.loop(), 10ms));
+  while (near->last_moved() == Time{}) run_ticks(stage_, 10ms);
   for (int i = 0; i < 15; ++i) {
-    stage_.run(pause(stage_.loop(), 100ms));
+    run_ticks(stage_, 100ms);
     EXPECT_LT(stage_.loop().now() - near->last_moved(), 700ms) << "sample " << i;
   }
 }
 
-// It is ten seconds behind in both directions. A peer that hears nothing for three closes the link.
+// It is hours behind in both directions, so a frame that waited for its turn would hang the test.
 TEST_P(TcpLinkTest, SignsOfLifeDoNotWaitForTheBulkOfOtherLinks) {
   Bandwidth bandwidth(BandwidthLimit{64'000, 64'000});
   TcpPeer limited(stage_, Address{"127.0.0.1", 0}, Cover::encrypted, bandwidth);
   const auto near = stage_.run(limited.transport().dial(ann_.address(), {}, stage_.late())).value();
   const auto far = stage_.run(ann_.next_link());
   const Time begun = stage_.loop().now();
-  bandwidth.up.reserve(0, 640'000, begun);
-  bandwidth.down.reserve(640'000, begun);
+  bandwidth.up.reserve(0, 640'000'000, begun);
+  bandwidth.down.reserve(640'000'000, begun);
   for (const char* sign : {"one", "two"}) {
     near->send(to_bytes(sign), Priority::control);
     EXPECT_EQ(receive_text(*far), sign);
     far->send(to_bytes(sign), Priority::control);
     EXPECT_EQ(receive_text(*near), sign);
   }
-  EXPECT_LT(stage_.loop().now() - begun, 5s);
 }
 
 // Whoever hears nothing for three seconds closes the link, while fifteen take turns on the slowest
@@ -162,7 +195,7 @@ TEST_P(TcpLinkTest, NoLinkOfALimitedPeerIsSilentForLong) {
   const Time begun = stage_.loop().now();
   Duration longest{0};
   while (stage_.loop().now() < begun + 4s) {
-    stage_.run(pause(stage_.loop(), 50ms));
+    run_ticks(stage_, 50ms);
     const Time now = stage_.loop().now();
     for (const auto& link : far) {
       longest = std::max(longest, now - std::max(link->last_moved(), begun));
@@ -223,6 +256,16 @@ TEST_P(TcpLinkTest, TheSystemAcknowledgesForAProcessThatReceivesNothing) {
   near_->send(to_bytes("ping"), Priority::control);
   ASSERT_TRUE(stage_.run(near_->drained(0, stage_.late())));
   EXPECT_TRUE(near_->is_acknowledged());
+}
+
+// Otherwise a frozen peer would count as alive until its kernel's buffer is full.
+TEST_P(TcpLinkTest, WhatOnlyTheKernelAcceptsIsNoSignOfLife) {
+  far_->send(to_bytes("last"), Priority::control);
+  EXPECT_EQ(receive_text(*near_), "last");
+  const Time heard = near_->last_moved();
+  near_->send(to_bytes("ping"), Priority::control);
+  ASSERT_TRUE(stage_.run(near_->drained(0, stage_.late())));
+  EXPECT_EQ(near_->last_moved(), heard);
 }
 
 // Which has its socket open, too.

@@ -1,5 +1,6 @@
 #include "net/tcp_transport.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstddef>
@@ -62,6 +63,31 @@ class TcpTransportTest : public testing::Test {
     ASSERT_NE(other, nullptr);
     (*link)->send(to_bytes("still there?"), Priority::control);
     EXPECT_EQ(stage_.run(other->receive()), to_bytes("still there?"));
+  }
+
+  // Runs a task while the loop's clock goes no further than `time`, so no later timeout can end it.
+  template <class T>
+  std::optional<T> run_at(Time time, Task<T> task) {
+    std::optional<T> result;
+    TaskGroup tasks(stage_.loop());
+    tasks.spawn(store(std::move(task), result));
+    const Time stuck = RealLoop::now() + test_patience;
+    while (!result && RealLoop::now() < stuck) {
+      stage_.real().context().run_one_for(10ms);
+      stage_.loop().advance(std::min(time, RealLoop::now()));
+      stage_.loop().run_ready();
+    }
+    return result;
+  }
+
+  template <class T>
+  static Task<> store(Task<T> task, std::optional<T>& out) {
+    auto value = co_await task;  // no deadline: run_at() destroys it
+    out.emplace(std::move(value));
+  }
+
+  bool is_dropped_at_once(TcpStranger& stranger) {
+    return run_at(stage_.loop().now(), stranger.dropped(stage_.late())).value_or(false);
   }
 
   TcpStage stage_;
@@ -199,10 +225,10 @@ TEST_F(TcpTransportTest, WhoListensAndNeverAnswersIsUnreachable) {
   TcpPeer ann(stage_);
   const Address address{"127.0.0.1", mute.local_endpoint().port()};
   const Time deadline = stage_.in(100ms);
-  const Dialled link = stage_.run(ann.transport().dial(address, std::nullopt, deadline));
-  ASSERT_FALSE(link.ok());
-  EXPECT_EQ(link.error().code(), ErrorCode::unreachable);
-  EXPECT_LT(stage_.loop().now(), deadline + 10s);
+  const auto link = run_at(deadline, ann.transport().dial(address, std::nullopt, deadline));
+  ASSERT_TRUE(link.has_value()) << "it waits beyond its deadline";
+  ASSERT_FALSE(link->ok());
+  EXPECT_EQ(link->error().code(), ErrorCode::unreachable);
 }
 
 TEST_F(TcpTransportTest, ForeignBytesAreDroppedAndDisturbNobody) {
@@ -211,8 +237,8 @@ TEST_F(TcpTransportTest, ForeignBytesAreDroppedAndDisturbNobody) {
   TcpStranger noise(stage_, bob.address());
   web.say(as_bytes("GET / HTTP/1.1\r\n\r\n"));
   noise.say(Bytes(100000, std::byte{0x16}));
-  EXPECT_TRUE(stage_.run(web.dropped(stage_.in(4s))));
-  EXPECT_TRUE(stage_.run(noise.dropped(stage_.in(4s))));
+  EXPECT_TRUE(is_dropped_at_once(web));
+  EXPECT_TRUE(is_dropped_at_once(noise));
   expect_alive(bob);
   EXPECT_EQ(bob.waiting(), 0u);
 }
@@ -224,7 +250,7 @@ TEST_F(TcpTransportTest, ManySilentStrangersKeepNobodyOut) {
     strangers.push_back(std::make_unique<TcpStranger>(stage_, bob.address()));
   }
   // The first must make room for the last, long before anybody's time is up.
-  EXPECT_TRUE(stage_.run(strangers.front()->dropped(stage_.in(3s))));
+  EXPECT_TRUE(is_dropped_at_once(*strangers.front()));
   expect_alive(bob);
 }
 

@@ -198,6 +198,20 @@ TEST(Participant, WhoLeavesIsNoMemberAnyMore) {
   EXPECT_TRUE(company.first->members->empty());
 }
 
+TEST(Participant, AFrozenPeerIsDisconnectedWhileTheOtherKeepsAveraging) {
+  RunPlan plan = plan_of(1000);
+  plan.grid = Grid::create(2, 1).value();
+  plan.steps = 0;
+  Company company(plan);
+  const std::vector<Member*> members{company.first, &company.add()};
+  average_all(company, members);
+  company.world.run_until(company.world.now() + 10s);
+  const auto alone = [&] { return company.first->participant.network().connected_peers().empty(); };
+  ASSERT_FALSE(alone());
+  company.world.host(1).freeze();
+  EXPECT_TRUE(company.world.run_until(alone, company.world.now() + 20s));
+}
+
 TEST(Participant, WhomNobodyCanDialTakesPartWithoutAddresses) {
   Company company(10);
   company.add();
