@@ -9,19 +9,14 @@ import socket
 import time
 import unittest
 
-from program_test import PATIENCE, ProgramTest, run
+from program_test import PATIENCE, LightTest, run
+from shared_machine import reserved_port
 
 HERE = ("--listen", "127.0.0.1:0")
 FOREVER = ("--hidden", "4", "--steps", "1000000000")
 
 
-def free_port():
-    with socket.socket() as once:
-        once.bind(("127.0.0.1", 0))
-        return once.getsockname()[1]
-
-
-class Addresses(ProgramTest):
+class Addresses(LightTest):
     def first(self, *words):
         first = self.member("run", *FOREVER, "--grid", "2", *words)
         return first, first.next("member")
@@ -69,7 +64,7 @@ class Addresses(ProgramTest):
         self.expect_found_out(int(elsewhere["addresses"][0].rsplit(":")[-1]))
 
     def test_where_it_listens(self):
-        port = free_port()
+        port = reserved_port()
         _, started = self.first()
         address = "127.0.0.1:%d" % port
         newcomer = self.join(started["invite"], "--listen", "0.0.0.0:%d" % port, "--advertise",
@@ -79,13 +74,13 @@ class Addresses(ProgramTest):
         self.assertNotIn("unreachable", [event["event"] for event in said])
 
     def test_it_listens_where_it_says_that_it_is_reached(self):
-        address = "127.0.0.1:%d" % free_port()
+        address = "127.0.0.1:%d" % reserved_port()
         _, started = self.first("--advertise", address)
         self.assertEqual(started["addresses"][0], address)
         self.averages(self.join(started["invite"]))
 
     def test_a_name_that_no_host_has(self):
-        address = "no..name:%d" % free_port()
+        address = "no..name:%d" % reserved_port()
         said = run("run", "--hidden", "4", "--steps", "16", "--advertise", address).stdout
         self.assertIn("cannot resolve the host of --advertise " + address, said)
 

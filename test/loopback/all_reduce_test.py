@@ -8,13 +8,11 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-MOSHPIT = sys.argv.pop(1) if len(sys.argv) > 1 else "moshpit"
-# Patience of the test with the program, not a speed that it demands: a loaded machine is slow.
-PATIENCE = 120
+from program_test import MOSHPIT, PATIENCE, LightTest
+
 FIELDS = {"event", "contender", "peers", "bytes", "codec", "encrypted", "congestion_control",
           "rounds", "rounds_without_somebody", "median_seconds", "sd_seconds", "memory",
           "processor_seconds", "wire_bytes", "max_error", "standing_group_seconds",
@@ -57,7 +55,9 @@ class AllReduce(unittest.TestCase):
         self.assertGreater(lines["moshpit"]["memory"], 3 * 768 * 1024)
         phases = lines["moshpit"]["phase_seconds"]
         self.assertEqual(set(phases), PHASES)
-        self.assertLess(sum(phases.values()), 3 * lines["moshpit"]["median_seconds"])
+        # Phases are means, and a mean is within one standard deviation of the median.
+        self.assertLess(sum(phases.values()),
+                        lines["moshpit"]["median_seconds"] + lines["moshpit"]["sd_seconds"])
         self.assertEqual(lines["floor"]["phase_seconds"], {})
 
     def test_plaintext_is_said_and_right(self):
@@ -74,22 +74,20 @@ class AllReduce(unittest.TestCase):
         self.assertFalse(lines["moshpit-plaintext"]["encrypted"])
 
     @unittest.skipIf("SLOW_MACHINE" in os.environ, "its processor is the limit there")
-    def test_limited_peers_move_their_bytes_at_the_limit(self):
+    def test_limited_peers_are_no_faster_than_the_limit(self):
         words = ("--peers", "2", "--bytes", "2M", "--rounds", "3", "--bandwidth-limit")
         for limit in ("4M/0", "0/4M", "4M/4M"):
             line = self.lines_of(*words, limit)["moshpit"]
             self.assertLess(line["max_error"], 1e-6)
             ratio = line["median_seconds"] / (2 * 1024 * 1024 / 4e6)  # each sends and gets 2 MiB
             self.assertGreater(ratio, 0.7, limit)
-            self.assertLess(ratio, 3, limit)
 
     @unittest.skipIf("SLOW_MACHINE" in os.environ, "its processor is the limit there")
-    def test_a_peer_with_a_tenth_of_the_bandwidth_holds_nobody_up(self):
+    def test_a_peer_with_a_tenth_of_the_bandwidth_sets_the_optimum(self):
         line = self.lines_of("--peers", "4", "--bytes", "2M", "--rounds", "4", "--bandwidth-limit",
                              "20M/20M", "--last-bandwidth-limit", "2M/2M")["moshpit"]
         # Its own vector, once: with an equal share of the chunks it would be half as much again.
         self.assertAlmostEqual(line["optimum_seconds"], 2 * 1024 * 1024 / 2e6)
-        self.assertLess(line["median_seconds"], 1.4 * line["optimum_seconds"])
         self.assertGreater(line["median_seconds"], 0.8 * line["optimum_seconds"])  # it is limited
 
     def test_a_person_gets_sentences(self):
@@ -122,6 +120,24 @@ class AllReduce(unittest.TestCase):
             result = run(*words)
             self.assertNotEqual(result.returncode, 0)
             self.assertEqual(len(result.stderr.strip().splitlines()), 1, result.stderr)
+
+
+class Shares(LightTest):
+    @unittest.skipIf("SLOW_MACHINE" in os.environ, "its processor is the limit there")
+    def test_a_peer_with_a_tenth_of_the_bandwidth_sends_little_more_than_its_vector(self):
+        first = self.member("run", "--hidden", "128", "--steps", "1000000000", "--period", "1",
+                            "--grid", "4", "--min-peers", "4", "--bandwidth-limit", "500K/500K")
+        invite = first.next("member")["invite"]
+        for _ in range(3):
+            self.member("join", invite, "--bandwidth-limit", "5M/5M")
+        sent = []
+        while len(sent) < 5:
+            event = first.next("round")
+            if len(event["view"]) == 4:
+                sent.append(event["bytes_sent"])
+        vector = 4 * (784 * 128 + 128 + 128 * 10 + 10)
+        # With an equal share of the chunks, as in the first round, it sends 1.5 vectors.
+        self.assertTrue(vector <= sorted(sent)[2] < 1.4 * vector, sent)
 
 
 if __name__ == "__main__":

@@ -8,12 +8,12 @@ REPEAT=20 in the environment repeats the test with eight machines so often.
 
 import os
 import pathlib
-import socket
 import tempfile
 import unittest
 from unittest import mock
 
 from program_test import ProgramTest, events, run, write_images
+from shared_machine import reserved_port
 
 REPEAT = int(os.environ.get("REPEAT", "1"))
 MACHINES = 8
@@ -21,9 +21,7 @@ COMMAND = ("run", "--hidden", "4", "--steps", "1000000000", "--cpu-limit", "0.02
 
 
 def free_address():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{probe.getsockname()[1]}"
+    return f"127.0.0.1:{reserved_port()}"
 
 
 def checkpoints(folder):

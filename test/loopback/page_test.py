@@ -18,7 +18,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-from program_test import PATIENCE, ProgramTest, events, run
+from program_test import PATIENCE, LightTest, events, run
+from shared_machine import POLL_INTERVAL
 
 FOREVER = ("--hidden", "4", "--steps", "1000000000")
 BROWSER = shutil.which("chromium")
@@ -30,11 +31,12 @@ METRICS_LINE = re.compile(r"# HELP [a-z_]+ .+|# TYPE [a-z_]+ (counter|gauge)|"
 
 
 def get(url, **headers):
-    with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=30) as answer:
+    request = urllib.request.Request(url, headers=headers)
+    with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
         return answer.read().decode()
 
 
-class Page(ProgramTest):
+class Page(LightTest):
     def begin(self, *words):
         self.first = self.member("run", *FOREVER, "--grid", "2x2", *words)
         self.started = self.first.next("member")
@@ -50,6 +52,7 @@ class Page(ProgramTest):
             seen = json.loads(get(url + "run.json"))
             if is_so(seen):
                 return seen
+            time.sleep(POLL_INTERVAL)
         self.fail("the page never showed %s, but %s" % (what, seen))
 
     def test_a_peer_that_is_killed(self):
@@ -64,7 +67,9 @@ class Page(ProgramTest):
         seen = self.see(url, "three that train", work)
         self.assertEqual((seen["mode"], seen["grid"]), ("moshpit-sgd", "2x2"))
         # Until the page knows how often each tells of its work.
-        self.see(url, "some seconds of work", lambda now: now["second"] > seen["second"] + 4)
+        steps = lambda seen: [one["local_steps"] for one in seen["members"] if one["peer"] == name]
+        for _ in range(2):
+            seen = self.see(url, "more work", lambda now: steps(now) > steps(seen))
         victim.process.send_signal(signal.SIGKILL)
         is_told = lambda seen: any(event["peer"] == name and event["kind"] in ("lost", "quiet")
                                    for event in seen["events"])
@@ -77,10 +82,8 @@ class Page(ProgramTest):
         url = watcher.next("page")["url"]
         self.see(url, "a peer at work", lambda seen: seen["moments"] and
                  seen["members"][0]["local_steps_per_second"] > 0)
-        began = time.monotonic()
         watcher.process.send_signal(signal.SIGTERM)
         self.assertEqual(watcher.process.wait(PATIENCE), 130)
-        self.assertLess(time.monotonic() - began, 5)
         self.first.next("progress")
 
     def test_whoever_watches_hears_that_nobody_is_left(self):

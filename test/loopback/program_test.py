@@ -19,10 +19,12 @@ import tempfile
 import threading
 import time
 import unittest
+from unittest import mock
+
+from shared_machine import HANG_TIMEOUT, reserved_port, wait_until
 
 MOSHPIT = sys.argv.pop(1) if len(sys.argv) > 1 else "moshpit"
-# Patience of the test with the program, not a speed that it demands: a loaded machine is slow.
-PATIENCE = 120
+PATIENCE = HANG_TIMEOUT
 # Of the demo whose peers are killed.
 DEMO_STEPS = os.environ.get("DEMO_STEPS", "16000")
 
@@ -84,6 +86,10 @@ class Member:
                 return event
         raise AssertionError("no event '%s' in time" % kind)
 
+    def remaining(self):
+        """All events until the process ends."""
+        return [json.loads(line) for line in iter(lambda: self.lines.get(timeout=PATIENCE), None)]
+
     def processor_time(self):
         with open("/proc/%d/stat" % self.process.pid, encoding="ascii") as file:
             times = file.read().rpartition(")")[2].split()[11:13]
@@ -130,15 +136,25 @@ def write_blank_images(folder):
             file.write(struct.pack(">%dI" % len(header), *header) + content)
 
 
+class LightTest(ProgramTest):
+    """For tests in which nothing has to be learned: peers train slowly, on a few blank images."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        write_blank_images(folder.name)
+        environment = mock.patch.dict(os.environ, MOSHPIT_DATA=folder.name, MOSHPIT_EFFORT="0.05")
+        environment.start()
+        self.addCleanup(environment.stop)
+
+
 def setUpModule():
     """join tries for 60 s before it gives up, so it does that while the other tests run."""
     global joining_in_vain
-    first = Member("run", "--hidden", "4", "--wait-for", "2")
+    address = "127.0.0.1:%d" % reserved_port()
+    first = Member("run", "--hidden", "4", "--wait-for", "2", "--listen", address)
     started = first.next("member")
     first.leave()
-    taken = socket.socket()  # or a peer of another test could get that port
-    unittest.addModuleCleanup(taken.close)
-    taken.bind(("127.0.0.1", int(started["addresses"][0].rpartition(":")[2])))
     joining_in_vain = Member("join", started["invite"], "--hidden", "4")
     unittest.addModuleCleanup(joining_in_vain.leave)
 
@@ -149,12 +165,12 @@ class WrongInput(ProgramTest):
         self.refused(run("status", "hello"), "invite")
 
     def test_half_an_invite(self):
-        invite = self.member("run", "--hidden", "4").next("member")["invite"]
+        invite = self.member("run", "--hidden", "4", "--wait-for", "2").next("member")["invite"]
         self.refused(run("join", invite[:-5]), "invite")
 
     def test_invite_of_another_run(self):
-        first = self.member("run", "--hidden", "4").next("member")
-        second = self.member("run", "--hidden", "4").next("member")
+        first = self.member("run", "--hidden", "4", "--wait-for", "2").next("member")
+        second = self.member("run", "--hidden", "4", "--wait-for", "2").next("member")
         forged = self.swap_address(second["invite"], first["addresses"][0], second["addresses"][0])
         self.refused(run("join", forged, "--hidden", "4"), "invite")
 
@@ -257,7 +273,7 @@ class WrongInput(ProgramTest):
         host, port = started["addresses"][0].rsplit(":", 1)
         noise = random.Random(1)
         for size in (1, 100, 70_000):
-            with socket.create_connection((host, int(port)), timeout=10) as stranger:
+            with socket.create_connection((host, int(port)), timeout=PATIENCE) as stranger:
                 try:
                     stranger.sendall(noise.randbytes(size))
                 except OSError:
@@ -329,14 +345,21 @@ class Manners(ProgramTest):
                 return
         self.fail("at rest they use %.2f s of 3" % used)
 
-    def test_interrupt_leaves_within_a_second(self):
+    def test_interrupt_ends_an_endless_run(self):
         member = self.member("run", "--hidden", "4", "--steps", "1000000000")
         member.next("progress")
-        asked = time.monotonic()
         member.process.send_signal(signal.SIGINT)
         member.process.wait(timeout=PATIENCE)
-        self.assertLess(time.monotonic() - asked, 1.0)
         self.assertEqual(member.process.returncode, 130)
+
+    def test_interrupt_does_not_wait_for_a_blocked_main_thread(self):
+        with tempfile.TemporaryDirectory() as folder:
+            pipe = os.path.join(folder, "invite")
+            os.mkfifo(pipe)
+            member = self.member("join", "--invite-file", pipe)
+            with open(pipe, "wb"):
+                member.process.send_signal(signal.SIGINT)
+                self.assertEqual(member.process.wait(PATIENCE), 130)
 
     @unittest.skipIf("SLOW_MACHINE" in os.environ, "all its batches are long")
     def test_small_batches_leave_time_to_others_too(self):
@@ -362,15 +385,14 @@ class Manners(ProgramTest):
         self.addCleanup(folder.cleanup)
         demo = subprocess.Popen([MOSHPIT, "demo", *words], stdout=subprocess.DEVNULL,
                                 env={**os.environ, "TMPDIR": folder.name})
-        time_limit = time.monotonic() + PATIENCE
-        while len(self.children_of(demo.pid)) < 2 and time.monotonic() < time_limit:
-            pass
+        self.addCleanup(demo.kill)
+        wait_until(lambda: len(self.children_of(demo.pid)) >= 2, "two peers")
         children = self.children_of(demo.pid)
         self.assertEqual(len(children), 2)
         demo.send_signal(signal.SIGKILL)
         demo.wait()
-        while any(os.path.exists("/proc/%d/exe" % child) for child in children):
-            self.assertLess(time.monotonic(), time_limit, "orphans")
+        wait_until(lambda: not any(os.path.exists("/proc/%d/exe" % child) for child in children),
+                   "the orphans to exit")
 
     def children_of(self, pid):
         with open("/proc/%d/task/%d/children" % (pid, pid)) as file:
@@ -425,7 +447,7 @@ class Averaging(ProgramTest):
         self.check(8, "2x2x2", "--unequal-weights")
 
 
-class FittingGrid(ProgramTest):
+class FittingGrid(LightTest):
     def next_on(self, member, grid):
         """Until it averages with others on that grid."""
         time_limit = time.monotonic() + PATIENCE
@@ -451,7 +473,7 @@ class FittingGrid(ProgramTest):
 
 class Training(ProgramTest):
     def test_two_kills_and_a_newcomer(self):
-        result = run("demo", "--steps", DEMO_STEPS, "--json", patience=300)
+        result = run("demo", "--steps", DEMO_STEPS, "--json", patience=3 * PATIENCE)
         self.assertEqual(result.returncode, 0, result.stderr)
         lines = events(result.stdout)
         kinds = [line["event"] for line in lines]

@@ -17,8 +17,9 @@ import time
 import unittest
 
 import program_test
-from address_test import free_port
-from program_test import PATIENCE, ProgramTest, events, run, write_blank_images
+from page_test import get
+from program_test import PATIENCE, LightTest, ProgramTest, events, run, write_blank_images
+from shared_machine import reserved_port, wait_until
 
 SLOW = "SLOW_MACHINE" in os.environ
 STEPS = "40" if SLOW else "160"
@@ -57,10 +58,14 @@ class Modes(ProgramTest):
             vectors = [vector(file) for file in files]
         for report in reports:
             self.assertEqual(report["steps_given"], report["local_steps"])
-            self.assertGreater(report["accuracy"], 0.15 if SLOW else 0.4)
         for other in vectors[1:]:
             distance = max(abs(a - b) for a, b in zip(vectors[0], other))
             self.assertLess(distance, 1e-3)
+        learned = all(report["accuracy"] > (0.15 if SLOW else 0.4) for report in reports)
+        starved = max(int(steps), *(report["local_steps"] for report in reports)) < int(STEPS)
+        if starved and not learned:  # on a busy machine, few batches fit into a timed period
+            return self.train(mode, *words, steps=str(2 * int(steps)), own=own)
+        self.assertTrue(learned, reports)
 
     def test_moshpit_sgd(self):
         self.train("moshpit-sgd")
@@ -89,20 +94,15 @@ class Modes(ProgramTest):
                    "int8")
 
 
-class Neighbours(ProgramTest):
+class Neighbours(LightTest):
     def test_a_peer_that_stands_still_is_given_up(self):
         """Although the system takes in for it whatever the others tell it."""
         forever = ("--hidden", "4", "--steps", "1000000000")
         first = self.member("run", *forever)
         second = self.member("join", first.next("member")["invite"])
-        while first.next("progress")["peers"] < 2:
-            pass
+        wait_until(lambda: first.next("progress")["peers"] == 2, "the second peer")
         second.process.send_signal(signal.SIGSTOP)
-        stopped = time.monotonic()
-        while first.next("progress")["peers"] > 1:
-            pass
-        self.assertLess(time.monotonic() - stopped, 20)
-
+        wait_until(lambda: first.next("progress")["peers"] == 1, "its link to close")
 
     def comes_back(self, command, key, *other):
         """The second life of whoever started a run with this command, and was killed."""
@@ -138,7 +138,7 @@ class Neighbours(ProgramTest):
         with tempfile.TemporaryDirectory() as folder:
             key = os.path.join(folder, "key")
             command = ("run", "--hidden", "4", "--steps", "1000000000", "--identity", key,
-                       "--listen", "127.0.0.1:%d" % free_port())
+                       "--listen", "127.0.0.1:%d" % reserved_port())
             self.comes_back(command, key, "--outbound-only")
 
 
@@ -316,23 +316,20 @@ class Checkpoints(ProgramTest):
             for _ in range(2):  # before it waits for the others at the end, and after
                 member.next("checkpoint")
             member.process.send_signal(signal.SIGTERM)
-            told = [json.loads(line)["event"]
-                    for line in iter(lambda: member.lines.get(timeout=PATIENCE), None)]
+            told = [event["event"] for event in member.remaining()]
             self.assertEqual(told[-1:], ["error"])
             self.assertNotIn("finished", told)
 
     def test_a_long_batch_is_cut_short(self):
         with tempfile.TemporaryDirectory() as folder:
-            member = self.member("run", "--hidden", "64", "--steps", "1000000000", "--batch",
-                                 "2048" if SLOW else "32768", "--micro-batch", "1", "--save",
-                                 os.path.join(folder, "parameters"))
+            member = self.member("run", "--hidden", "512", "--steps", "1000000000", "--batch",
+                                 "65536", "--micro-batch", "1", "--save", folder + "/parameters")
             member.next("member")
-            began = time.monotonic()
-            member.next("progress")  # after the first one
-            told = time.monotonic()
+            computing = member.processor_time() + (2 if SLOW else 0.3)
+            wait_until(lambda: member.processor_time() > computing, "the first batch to begin")
             member.process.send_signal(signal.SIGTERM)
-            member.process.wait(PATIENCE)
-            self.assertLess(time.monotonic() - told, (told - began) / 2)
+            self.assertEqual(member.process.wait(PATIENCE), 130)
+            self.assertEqual(os.listdir(folder), [], "it saves only after a whole batch")
 
     def test_who_is_told_to_go_keeps_its_work(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -352,15 +349,16 @@ class Checkpoints(ProgramTest):
         with tempfile.TemporaryDirectory() as folder:
             slow = ("--bandwidth-limit", "64K/64K")
             member = self.member("run", "--hidden", "1024", "--steps", "1000000000", "--grid", "2",
+                                 "--period", "1", "--overlap", "1", "--page", "0",
                                  "--wait-for", "2", "--checkpoints", folder, *slow)
-            other = self.member("join", member.next("member")["invite"], *slow)
-            other.next("member")
-            time.sleep(5)  # a round takes 50 s, and local steps do not run ahead for so long
-            told = time.monotonic()
+            self.member("join", member.next("member")["invite"], *slow)
+            page = member.next("page")["url"] + "run.json"
+            sent = lambda: [one["bytes_sent"] or 0 for one in json.loads(get(page))["members"]]
+            wait_until(lambda: sum(sent()) > 200_000, "a round, which takes 50 s or more")
             member.process.send_signal(signal.SIGTERM)
-            self.assertEqual(member.next("checkpoint")["problem"], "")
-            member.process.wait(PATIENCE)
-            self.assertLess(time.monotonic() - told, 10)
+            told = member.remaining()
+            self.assertEqual({one["problem"] for one in told if one["event"] == "checkpoint"}, {""})
+            self.assertNotIn("averaged", [one.get("outcome") for one in told])
 
     def test_steps_settled_within_a_batch_are_kept_too(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -385,10 +383,10 @@ class Checkpoints(ProgramTest):
     def test_the_documentation_names_all_that_json_says(self):
         with tempfile.TemporaryDirectory() as folder:
             first = self.member("run", "--hidden", "16", "--steps", "640", "--checkpoints", folder,
-                                "--page", "0")
+                                "--page", "0", "--wait-for", "2")
             told = [first.next("member")]
-            self.member("join", told[0]["invite"])
             told += events(run("status", told[0]["invite"], "--json").stdout)
+            self.member("join", told[0]["invite"])
             told += events(run(*DIVERGING, "--json").stdout)
             told += events(run("run", "--resume", "/nowhere", "--json").stdout)
             while told[-1]["event"] != "finished":

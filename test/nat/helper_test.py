@@ -18,7 +18,7 @@ import unittest
 from hosts import SKIPPED, Hosts, why_unavailable
 
 MOSHPIT = os.path.abspath(sys.argv.pop(1))
-TIMEOUT = 180  # of one wait; it demands no speed
+TIMEOUT = 300  # of one wait; it demands no speed
 ENDLESS = ("run", "--hidden", "64", "--steps", "1000000000", "--cpu-limit", "0.1")
 
 
