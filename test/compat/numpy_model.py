@@ -1,4 +1,6 @@
-"""The model of the checkpoints in files/numpy/ and files/shared-folder/."""
+"""Models without PyTorch. Point is that of files/numpy/ and files/shared-folder/."""
+
+import hashlib
 
 import moshpit
 import numpy as np
@@ -31,3 +33,19 @@ class Point(moshpit.TrainedModel):
         for _ in range(batches):
             self.backward()
             trainer.after_batch(BATCH)
+
+
+class Stored(moshpit.TrainedModel):
+    """Receives the state of a PyTorch model. An array is recorded as its length and SHA-256."""
+
+    PARTS = ("parameters", "statistics", "optimizer_state", "attachments")
+
+    def __init__(self, plan, arrays):
+        for part in self.PARTS:
+            setattr(self, part, np.zeros(arrays[part][0], np.float32))
+        self.gradients = np.zeros_like(self.parameters)
+        self.layout, self.frozen = plan.layout, plan.frozen
+
+    def arrays(self):
+        arrays = {part: getattr(self, part) for part in self.PARTS}
+        return {part: [one.size, hashlib.sha256(one).hexdigest()] for part, one in arrays.items()}

@@ -1,18 +1,17 @@
 #!/usr/bin/env python3
-"""The Python package opens the files that 0.1.0 wrote. These tests need no PyTorch.
+"""The Python package opens the files that each release wrote. These tests need no PyTorch.
 
   PYTHONPATH=build/release/python python_files_test.py PATH_OF_MOSHPIT [unittest arguments]
 """
 
+import queue
 import sys
+import threading
 
 import moshpit
 import numpy as np
 import support
-from numpy_model import Point
-
-EXPECTED = support.expected("numpy")
-PROGRAM = support.expected("program")
+from numpy_model import Point, Stored
 
 
 class Test(support.Test):
@@ -34,7 +33,7 @@ class Checkpoints(Test):
         """Only further training shows the momentum of the outer optimizer."""
         for mode in support.MODES:
             with self.subTest(mode):
-                wanted = EXPECTED[mode]
+                wanted = self.expected("numpy")[mode]
                 model = Point()
                 trainer = self.resume(self.load(f"numpy/{mode}", wanted), model)
                 self.assertEqual(trainer.steps_begun(), wanted["step"])
@@ -45,7 +44,7 @@ class Checkpoints(Test):
     def test_checkpoints_of_the_program(self):
         for mode in support.MODES:
             with self.subTest(mode):
-                wanted = PROGRAM["checkpoints"][mode]
+                wanted = self.expected("program")["checkpoints"][mode]
                 parameters = sum(wanted["parameters"].values(), [])
                 model = Point()
                 model.parameters, model.gradients = np.zeros((2, len(parameters)), np.float32)
@@ -56,7 +55,7 @@ class Checkpoints(Test):
                 self.assertEqual(model.optimizer_state.tolist(), wanted["optimizer_state"])
 
     def test_the_toml_file_starts_a_run_with_the_same_plan(self):
-        wanted = PROGRAM["run_of_toml"]
+        wanted = self.expected("program")["run_of_toml"]
         self.output(*wanted["words"].split())
         plan = moshpit.load_newest_checkpoint(self.folder / "checkpoints").plan
         fields = dict(wanted["plan"])
@@ -70,23 +69,23 @@ class Peers(Test):
         peer = moshpit.Peer.start_run(moshpit.RunPlan(elements=1),
                                       identity=self.folder / "peer.key")
         self.addCleanup(peer.leave)
-        self.assertEqual(peer.id, PROGRAM["peer"])
+        self.assertEqual(peer.id, self.expected("program")["peer"])
 
     def test_the_invite_leads_to_its_address(self):
-        stand_in = self.stand_in(PROGRAM["address_in_invite"])
+        stand_in = self.stand_in(self.expected("program")["address_in_invite"])
         with self.assertRaises(moshpit.Error) as raised:
-            moshpit.Peer.join_run((self.folder / "invite").read_text().strip())
+            moshpit.Peer.join_run(self.text_of("invite"))
         self.assertIn(raised.exception.code, ("unreachable", "refused"))
         self.assertTrue(stand_in.dialled.is_set())
 
     def test_the_shared_folder_continues_its_run_to_the_end(self):
-        wanted = EXPECTED["shared-folder"]
+        wanted = self.expected("numpy")["shared-folder"]
         stand_in = self.stand_in(wanted["address"])
         folder = moshpit.SharedFolder(self.folder / "shared-folder", refresh=0.1)
         model = Point()
         peer, checkpoint = folder.take_part(moshpit.plan_for(model), listen="127.0.0.1:0")
         self.addCleanup(peer.leave)
-        self.assertTrue(stand_in.dialled.is_set(), "it must look for the folder's run first")
+        self.assertTrue(stand_in.dialled.wait(support.TIMEOUT), "it must look for the folder's run")
         self.assert_fields(peer.plan, wanted["plan"])
         self.assertEqual(checkpoint.step, wanted["step"])
         trainer = moshpit.Trainer(peer, model, checkpoint=checkpoint)
@@ -96,6 +95,36 @@ class Peers(Test):
         folder.finish(trainer)
         newest = moshpit.load_newest_checkpoint(folder.folder)
         self.assertEqual(newest.step, wanted["plan"]["steps"])
+
+
+class Checkpoints020(Checkpoints):
+    release = "0.2.0"
+
+    def test_checkpoints_of_the_optimizer(self):
+        for name, wanted in self.expected("optimizer").items():
+            with self.subTest(name):
+                checkpoint = self.load(f"optimizer/{name}", wanted)
+                model = Stored(checkpoint.plan, wanted["arrays"])
+                self.resume(checkpoint, model)
+                self.assertEqual(model.arrays(), wanted["arrays"])
+
+
+class Peers020(Peers):
+    release = "0.2.0"
+
+    def test_a_shared_folder_remembers_that_its_peers_left_and_its_run_finished(self):
+        wanted = self.expected("optimizer")["shared-finished"]
+        self.stand_in(wanted["arguments"]["listen"])
+        # If it missed the recorded exit, it would wait for five heartbeats.
+        folder = moshpit.SharedFolder(self.folder / "optimizer/shared-finished", support.TIMEOUT)
+        self.assertEqual(folder.final_checkpoint().step, wanted["step"])
+        self.addCleanup(folder.leave)
+        results = queue.SimpleQueue()
+        threading.Thread(daemon=True, target=lambda: results.put(
+            folder.take_part(moshpit.RunPlan(elements=1), listen="127.0.0.1:0"))).start()
+        peer, checkpoint = results.get(timeout=support.TIMEOUT)
+        self.assertEqual(checkpoint.step, wanted["step"])
+        self.assert_fields(peer.plan, wanted["plan"])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The Python names of 0.1.0 keep working. These tests need no PyTorch.
+"""The Python names of each release keep working. These tests need no PyTorch.
 
   PYTHONPATH=build/release/python python_names_test.py [unittest arguments]
 """
@@ -10,6 +10,7 @@ import unittest
 
 import moshpit
 import python_calls
+import signatures
 import support
 from numpy_model import BATCH, Point
 from python_calls import EXPECTED
@@ -35,7 +36,7 @@ class ByKeyword(python_calls.Calls):
         self.assertEqual((error.code, str(error)), ("io", "text"))
 
     def test_plan_fields(self):
-        fields = EXPECTED["plan_fields"]
+        fields = self.expected("python")["plan_fields"]
         self.assert_fields(self.use(moshpit, "RunPlan", **fields), fields)
         plan = moshpit.RunPlan()
         for name, value in fields.items():
@@ -48,10 +49,10 @@ class ByKeyword(python_calls.Calls):
             moshpit.RunPlan(no_such_field=1)
 
     def test_peer_options(self):
-        options = EXPECTED["peer_options"] | {"identity": self.folder / "peer.key"}
+        options = self.expected("python")["peer_options"] | {"identity": self.folder / "peer.key"}
         plan = moshpit.RunPlan(elements=1, grid="2")
         first = self.kept(moshpit.Peer.start_run(plan, **options))
-        self.assertEqual(first.id, support.expected("program")["peer"])
+        self.assertEqual(first.id, self.expected("program")["peer"])
         options["identity"] = self.folder / "second.key"
         self.assertEqual(self.kept(moshpit.Peer.join_run(first.invite(), **options)).run, first.run)
         with self.assertRaises((AttributeError, TypeError, moshpit.Error)):
@@ -138,6 +139,28 @@ class ByKeyword(python_calls.Calls):
 
 class ByPosition(ByKeyword):
     by_keyword = False
+
+
+class Keywords020(python_calls.Calls):
+    """The arguments behind **fields and **options, which no signature shows."""
+
+    release = "0.2.0"
+    kept = ByKeyword.kept
+    test_plan_fields = ByKeyword.test_plan_fields
+    test_peer_options = ByKeyword.test_peer_options
+
+
+class Signatures020(signatures.Signatures):
+    release = "0.2.0"
+    part = "without_torch"
+
+    def test_the_comparison_allows_additions_only(self):
+        old = "a, b=, *, c=, **"
+        for new in (old, "a=, b=, d=, *, e=, c=, **", "a, b=, c=, **"):
+            self.assertTrue(signatures.accepts(new, old), new)
+        for new in ("a, *, b=, c=, **", "a, b, *, c=, **", "a, d=, b=, *, c=, **", "a, b=, **",
+                    "a, b=, *, c=", "a, b=, *, c=, d, **", "a, /, b=, *, c=, **"):
+            self.assertFalse(signatures.accepts(new, old), new)
 
 
 if __name__ == "__main__":

@@ -14,13 +14,15 @@ import time
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
+# Where each release has its files/ and expected/.
+RELEASES = {"0.1.0": HERE, "0.2.0": HERE / "0.2.0"}
 MODES = ("moshpit-sgd", "collective", "outer")
 # Bounds a test that hangs. No test demands a speed.
 TIMEOUT = 120
 
 
-def expected(name):
-    return json.loads((HERE / "expected" / f"{name}.json").read_text())
+def expected(name, release="0.1.0"):
+    return json.loads((RELEASES[release] / "expected" / f"{name}.json").read_text())
 
 
 def events(text):
@@ -110,17 +112,25 @@ class StandIn:
 
 
 class Test(unittest.TestCase):
-    """Each test works on its own copy of files/, which is the program's working folder."""
+    """Each test works on its own copy of a release's files/, the program's working folder."""
 
+    release = "0.1.0"  # A subclass repeats the tests for another one.
     program = None  # The path of moshpit, for the tests that run it.
 
     def setUp(self):
         temporary = tempfile.TemporaryDirectory()
         self.addCleanup(temporary.cleanup)
         self.folder = pathlib.Path(temporary.name) / "files"
-        shutil.copytree(HERE / "files", self.folder)
+        shutil.copytree(RELEASES[self.release] / "files", self.folder)
+        shutil.copytree(HERE / "files" / "data", self.folder / "data", dirs_exist_ok=True)
         for secret in self.folder.rglob("*.key*"):
             secret.chmod(0o600)  # Git does not keep this mode.
+
+    def expected(self, name):
+        return expected(name, self.release)
+
+    def text_of(self, file):
+        return (self.folder / file).read_text().strip()
 
     def call(self, *words, **variables):
         return subprocess.run([self.program, *words], cwd=self.folder, env=environment(variables),

@@ -1,4 +1,6 @@
-"""The modules and optimizers of the checkpoints in files/torch/."""
+"""The modules and optimizers of the checkpoints in files/torch/ and files/optimizer/."""
+
+import types
 
 import moshpit
 
@@ -51,6 +53,40 @@ def build(name):
     return moshpit.TorchModel(module, optimizer)
 
 
+class Extras(Buffers):
+    """Adds what only 0.2.0 stores or names: extra state and a tied weight."""
+
+    def __init__(self):
+        super().__init__()
+        self.tied = self.first.weight
+        self.calls = 0
+
+    def forward(self, inputs):
+        self.calls += 1
+        return super().forward(inputs)
+
+    def get_extra_state(self):
+        return {"calls": self.calls}
+
+    def set_extra_state(self, state):
+        self.calls = state["calls"]
+
+
+def script_for(name):
+    """Returns the untrained module and the optimizer of a run in files/optimizer/."""
+    module = Extras() if name == "extras" else torch.nn.Sequential(
+        torch.nn.Linear(3, 4), torch.nn.Tanh(), torch.nn.Linear(4, 2))
+    trainable = [one for one in module.parameters() if one.requires_grad]
+    return types.SimpleNamespace(module=module, optimizer=torch.optim.AdamW(trainable, lr=0.01))
+
+
+def wrap(script, arguments):
+    """Folders among the arguments are relative to the working folder."""
+    scheduler = torch.optim.lr_scheduler.ExponentialLR(script.optimizer, 0.99)
+    return moshpit.Optimizer(script.module, script.optimizer, batch_size=BATCH,
+                             scheduler=scheduler, **arguments)
+
+
 def backward(trained):
     trained.optimizer.zero_grad()
     loss = (trained.module(numbers(BATCH, 3)) - numbers(BATCH, 2)).square().mean()
@@ -65,4 +101,6 @@ def values_of(trained):
         for key, value in trained.optimizer.state.get(parameter, {}).items():
             tensors[f"{name}:{key}"] = value
     tensors.update(trained.module.named_buffers())
+    if isinstance(trained.module, Extras):
+        tensors["calls"] = torch.tensor(trained.module.calls)
     return {name: tensor.flatten().tolist() for name, tensor in tensors.items()}

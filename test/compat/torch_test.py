@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""TorchModel opens the checkpoints that 0.1.0 wrote, and keeps its names.
+"""TorchModel and Optimizer open the checkpoints that each release wrote, and keep their names.
 
   PYTHONPATH=build/release/python torch_test.py [unittest arguments]
 """
 
+import os
 import sys
 import types
 import unittest
@@ -11,13 +12,12 @@ from unittest import mock
 
 import moshpit
 import python_calls
+import signatures
 import support
-from torch_models import BATCH, backward, build, values_of
+from torch_models import BATCH, backward, build, script_for, values_of, wrap
 
 # isort: split
 import torch
-
-EXPECTED = support.expected("torch")
 
 # The callback's names are tested here, and its work with the real library in python/test/.
 sys.modules["transformers"] = mock.MagicMock(TrainerCallback=object)
@@ -25,7 +25,7 @@ sys.modules["transformers"] = mock.MagicMock(TrainerCallback=object)
 
 class Checkpoints(support.Test):
     def test_every_tensor_returns_to_its_name_and_training_continues(self):
-        for name, wanted in EXPECTED.items():
+        for name, wanted in self.expected("torch").items():
             with self.subTest(name):
                 checkpoint = moshpit.load_newest_checkpoint(self.folder / "torch" / name)
                 self.assertEqual(checkpoint.step, wanted["step"])
@@ -43,6 +43,80 @@ class Checkpoints(support.Test):
                     trainer.after_batch(BATCH)
                 trainer.finish()
                 self.assertLess(backward(trained), wanted["loss"])
+
+
+class Checkpoints020(Checkpoints):
+    release = "0.2.0"
+
+
+class Optimizer020(support.Test):
+    release = "0.2.0"
+
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(self.folder)
+        variables = mock.patch.dict(os.environ, support.environment({}), clear=True)
+        variables.start()
+        self.addCleanup(variables.stop)
+
+    def test_the_same_script_resumes_its_run_and_keeps_its_plan(self):
+        """Most scripts set little or nothing of the plan. New defaults must not affect them."""
+        for name, wanted in self.expected("optimizer").items():
+            with self.subTest(name):
+                arguments = wanted["arguments"]
+                if name.startswith("shared"):
+                    self.stand_in(arguments["listen"])
+                    arguments["listen"] = "127.0.0.1:0"
+                script = script_for(name)
+                with wrap(script, arguments) as optimizer:
+                    self.assert_resumed(script, optimizer, wanted)
+                    self.assert_continues(script, optimizer, wanted)
+                newest = moshpit.load_newest_checkpoint(f"optimizer/{name}")
+                self.assert_fields(newest.plan, wanted["plan"])
+                self.assertEqual(newest.step, wanted["plan"]["steps"])
+
+    def assert_resumed(self, script, optimizer, wanted):
+        self.assertEqual(optimizer.steps_done, wanted["steps_done"])
+        self.assertAlmostEqual(optimizer.param_groups[0]["lr"], wanted["lr"])
+        found = values_of(script)
+        for tensor, values in wanted["values"].items():
+            self.assertEqual(found[tensor], values, tensor)
+
+    def assert_continues(self, script, optimizer, wanted):
+        for _ in range(wanted["steps_done"], wanted["arguments"]["steps"]):
+            self.assertFalse(optimizer.finished)
+            backward(script)
+            optimizer.step()
+        self.assertTrue(optimizer.finished)
+        if "final" in wanted:
+            found = values_of(script)
+            for tensor, values in wanted["final"].items():
+                self.assert_close(found[tensor], values)
+        else:  # The result depends on when the overlapped outer steps end.
+            self.assertLess(backward(script), wanted["loss"])
+
+    def test_load_state_dict(self):
+        for name, wanted in self.expected("optimizer").items():
+            with self.subTest(name):
+                script = script_for(name)
+                with_frozen = script.module if name == "extras" else None
+                script.module.load_state_dict(
+                    moshpit.load_state_dict(f"optimizer/{name}", with_frozen))
+                found = values_of(script)
+                self.assertEqual({key: found[key] for key in wanted["weights"]}, wanted["weights"])
+
+    def test_attributes_and_metrics(self):
+        wanted = self.expected("python")
+        with wrap(script_for("new"), {"steps": 1, "listen": "127.0.0.1:0"}) as optimizer:
+            self.assertIsInstance(optimizer, torch.optim.Optimizer)
+            self.assertLessEqual(set(wanted["optimizer_attributes"]), set(dir(optimizer)))
+            self.assertLessEqual(set(wanted["optimizer_metrics"]), set(optimizer.metrics()))
+
+
+class Signatures020(signatures.Signatures):
+    release = "0.2.0"
+    part = "with_torch"
 
 
 class ByKeyword(python_calls.Calls):
