@@ -140,6 +140,18 @@ TEST_F(FindData, NestedClassFoldersAndWhatIsLeftOut) {
   EXPECT_EQ(warnings[1], "1 of 2 classes has no training images on this machine: 'dog'.");
 }
 
+TEST_F(FindData, AClassMayHaveTheNameOfItsSplit) {
+  for (const std::string name : {"train", "val"}) {
+    fs::remove_all(folder());
+    write("train/" + name + "/1.png");
+    write("val/" + name + "/2.png");
+    EXPECT_EQ(read().class_names, std::vector{name});
+    write("train/" + name + "/more/3.png");
+    EXPECT_EQ(read().train.labels, (std::vector<Label>{0, 0}));
+    EXPECT_EQ(read().test.size(), 1U);
+  }
+}
+
 TEST_F(FindData, TinyImageNetListsTheClassesOfItsTestImages) {
   for (const char* name : {"train/n1/images/a.JPEG", "train/n2/images/b.JPEG", "val/images/c.JPEG",
                            "test/images/d.JPEG"}) {

@@ -132,20 +132,28 @@ Result<void> fill_list(PictureList& list, PictureListing& listing) {
                            list.folder.string(), listing.skipped.size()));
 }
 
-}  // namespace
-
-bool has_training_folder(const fs::path& folder) { return is_folder(training_folder(folder)); }
-
-Result<PictureListing> list_pictures(const fs::path& folder) {
-  const fs::path train = without_doubling(training_folder(folder));
-  const fs::path test =
-      without_doubling(split_folder(folder, {"val", "valid", "validation", "test", "testing"}));
+Result<PictureListing> list_splits(const fs::path& train, const fs::path& test) {
   const auto names = class_names_in(train);
   if (!names) return names.error();
   PictureListing listing{*names, {train}, {test}, {}};
   if (auto filled = fill_list(listing.train, listing); !filled) return filled.error();
   if (auto filled = fill_list(listing.test, listing); !filled) return filled.error();
   return listing;
+}
+
+}  // namespace
+
+bool has_training_folder(const fs::path& folder) { return is_folder(training_folder(folder)); }
+
+Result<PictureListing> list_pictures(const fs::path& folder) {
+  const fs::path train = training_folder(folder);
+  const fs::path test = split_folder(folder, {"val", "valid", "validation", "test", "testing"});
+  auto unpacked = list_splits(without_doubling(train), without_doubling(test));
+  if (unpacked) return unpacked;
+  // The inner folder may be a class that has the name of its split.
+  auto literal = list_splits(train, test);
+  if (literal) return literal;
+  return unpacked;
 }
 
 }  // namespace moshpit
