@@ -150,6 +150,22 @@ TEST(TensorLayout, AnEmptyLayoutIsThatOfTheFirstRelease) {
             read_little_endian<std::uint64_t>(sha256(std::as_bytes(std::span(frozen_as_bf16)))));
 }
 
+TEST(TensorLayout, ThatOfTheSecondReleaseHasNoFlags) {
+  Named module({"a"});
+  const Tensor scale = module.register_buffer("scale", torch::zeros({2}));
+  module.register_buffer("running_mean", torch::zeros({1}));
+  torch::optim::SGD sgd(module.parameters(), 0.1);
+  auto vectors = ModuleVectors::of(module, &sgd).value();
+  const std::string stored = "parameter a [2]\naveraged running_mean [1]\nbuffer scale [2] Float";
+  EXPECT_EQ(vectors.trained().layout, stored + "\nchanged - [1]");
+  const TrainedModel model = vectors.trained().arranged_as(stored).value();
+  EXPECT_EQ(model.statistics.size(), 1U);
+  ASSERT_EQ(model.attachments.size(), 3U);
+  std::ranges::copy(std::vector<float>{1, 2, 3}, model.attachments.begin());
+  model.store(model.attachments);
+  EXPECT_EQ(values_in(scale), (std::vector<float>{2, 3}));
+}
+
 TEST(TensorLayout, TheProgramsModelsKeepTheirOwnMomentumInEveryLayout) {
   Named module({"a"});
   const auto options = torch::optim::SGDOptions(0.1).momentum(0.9);
@@ -231,7 +247,8 @@ TEST(TensorKinds, AGradientOfZerosCountsOnlyIfThisPeersOwnBatchMadeIt) {
 TEST(TensorKinds, AChangeThatIsNotAveragedIsReportedOnce) {
   Named module({"a"});
   const Tensor average = module.register_parameter("ema", torch::ones({2}), false);
-  const Tensor codebook = module.register_buffer("codebook", torch::ones({2}));
+  const Tensor codebook = module.register_buffer("codebook", torch::ones({2}, torch::kHalf));
+  const Tensor centre = module.register_buffer("centre", torch::ones({2}));
   const Tensor count = module.register_buffer("count", torch::ones({1}, torch::kInt64));
   torch::optim::SGD sgd(module.parameters(), 0.1);
   auto vectors = ModuleVectors::of(module, &sgd).value();
@@ -248,6 +265,9 @@ TEST(TensorKinds, AChangeThatIsNotAveragedIsReportedOnce) {
   EXPECT_PRED2(mentions, said_after_changing(average), "frozen parameter ema changes");
   EXPECT_PRED2(mentions, said_after_changing(codebook), "buffer codebook changes");
   EXPECT_EQ(said_after_changing(average), "");
+  EXPECT_EQ(said_after_changing(centre), "");
+  EXPECT_TRUE(model.fit_to_codec(Codec::int8));
+  EXPECT_PRED2(mentions, said_after_changing(centre), "buffer centre changes");
 }
 
 TEST(TensorKinds, OptimizerSettingsFollowTheSchedule) {

@@ -1,6 +1,7 @@
 // LibTorch modules under a Trainer, in runs on this machine: what joiners and resumed peers get,
 // and what averaging leaves alone.
 #include <filesystem>
+#include <functional>
 #include <gtest/gtest.h>
 #include <limits>
 #include <string>
@@ -30,6 +31,8 @@ struct Gated : torch::nn::Module {
       register_buffer(name + "_index", torch::zeros({3}, torch::kInt64));
     }
     register_buffer("frequencies", torch::pow(10000, -torch::arange(32.0) / 32));
+    register_buffer("lowest", torch::full({4}, std::numeric_limits<float>::lowest()));
+    register_buffer("codebook", torch::zeros({2}));
     register_buffer("mask", torch::zeros({1}).expand({2, 2}).log());
     register_buffer("flags", torch::zeros({1}, torch::kBool).expand({3}));
     register_buffer("half", torch::zeros({3}, torch::kHalf));
@@ -127,12 +130,15 @@ void expect_same_model(GatedPeer& ours, GatedPeer& theirs) {
   expect_same_tensors(ours.module.named_buffers(), theirs.module.named_buffers());
 }
 
-void train_together(const RunPlan& plan, GatedPeer& first, GatedPeer& second) {
+void train_together(
+    const RunPlan& plan, GatedPeer& first, GatedPeer& second,
+    const std::function<void()>& once_joined = [] {}) {
   Peer founder = Peer::start_run(plan, on_loopback()).value();
   Peer joiner = Peer::join_run(founder.invite(), "", 0, on_loopback()).value();
   auto leading = Trainer::begin(founder, first.vectors.trained());
   ASSERT_TRUE(leading.ok()) << leading.error().message();
   Trainer following = Trainer::begin(joiner, second.vectors.trained()).value();
+  once_joined();
   std::thread other([&] { second.train(following); });
   first.train(*leading);
   other.join();
@@ -195,6 +201,25 @@ TEST(TrainedModule, BuffersThatNoPeerChangesStayExactUnderEveryCodec) {
     const Gated untouched(options);
     expect_same_tensors(first.module.named_buffers(), untouched.named_buffers());
     expect_same_tensors(second.module.named_buffers(), untouched.named_buffers());
+  }
+}
+
+TEST(TrainedModule, ABufferOfAnyNameIsAveragedOnceAPeerChangesIt) {
+  for (const auto mode :
+       {TrainingMode::moshpit_sgd, TrainingMode::collective, TrainingMode::outer}) {
+    GatedPeer first({.with_norm = true});
+    GatedPeer second({.swapped = true, .with_norm = true});
+    RunPlan plan = first.plan(mode);
+    plan.steps = 6;
+    train_together(plan, first, second, [&] {
+      first.module.named_buffers()["codebook"].fill_(1);
+      first.module.named_buffers()["norm.running_mean"][0] = 1;
+    });
+    const auto buffers = second.module.named_buffers();
+    const auto mean = buffers["codebook"][0].item<float>();
+    EXPECT_GT(mean, 0);
+    EXPECT_FLOAT_EQ(mean, buffers["norm.running_mean"][0].item<float>());
+    expect_same_tensors(first.module.named_buffers(), buffers);
   }
 }
 

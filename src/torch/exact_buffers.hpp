@@ -1,6 +1,7 @@
 // ExactBuffers: the memory behind TrainedModel::attachments. It holds the bytes of the buffers that
-// are not averaged, and the values that the running statistics began with. The latter keep a batch
-// norm that stays in eval mode exact, although a codec rounds it. One thread: the training thread.
+// are not always averaged, and the values that the running statistics began with. The latter keep a
+// batch norm that stays in eval mode exact, although a codec rounds it. One thread: the training
+// thread.
 #pragma once
 
 #include <cstddef>

@@ -41,7 +41,7 @@ FixedTensors::FixedTensors(const std::vector<ModuleTensor>& tensors, const Tenso
     const ModuleTensor& listed = tensors[index];
     // Integer buffers are counters and indices, which have no mean.
     const bool is_constant = listed.role == TensorRole::buffer && !layout.is_statistic(listed) &&
-                             !c10::isIntegralType(listed.dtype, true);
+                             !layout.is_tracked(listed) && !c10::isIntegralType(listed.dtype, true);
     if (layout.is_compared(listed)) frozen_.push_back(listed.tensor);
     if (layout.is_compared(listed) || is_constant) watched_.push_back({listed, {}});
   }

@@ -14,6 +14,7 @@
 #include "torch/optimizer_settings.hpp"
 #include "torch/optimizer_state.hpp"
 #include "torch/tensor_layout.hpp"
+#include "torch/tracked_buffers.hpp"
 
 namespace moshpit {
 namespace {
@@ -70,9 +71,19 @@ struct ModuleVectors::Contents {
   TensorLayout layout;
   std::size_t statistics = 0;  // elements, at the beginning of buffers()
   ExactBuffers exact;
+  TrackedBuffers tracked;
   FixedTensors fixed;
   bool has_chosen_layout = false;  // trained() was called
   bool was_fetched = false;        // training has begun
+
+  // int8 would round small values to zero, so there a buffer that changes only gets a warning.
+  bool fit_to_codec(Codec codec) {
+    tracked.keep_local(codec == Codec::int8);
+    TensorLayout in_effect = layout;
+    in_effect.tracks_buffers = layout.tracks_buffers && codec != Codec::int8;
+    fixed = FixedTensors(tensors, in_effect);
+    return statistics == 0;
+  }
 
   void forget_reached() {
     for (auto& [index, slope] : slopes) *slope.reached = false;
@@ -152,6 +163,7 @@ Result<void> ModuleVectors::arrange(const std::string& layout) {
   take_back();
   gather_gradients();
   contents.exact.arrange(contents.tensors, contents.layout);
+  contents.tracked.arrange(contents.tensors, contents.layout, contents.statistics);
   contents.fixed = FixedTensors(contents.tensors, contents.layout);
   return {};
 }
@@ -163,7 +175,10 @@ TrainedModel ModuleVectors::trained() {
     MOSHPIT_ASSERT(arranged.ok());
   }
   take_back();
-  if (!contents_->was_fetched) contents_->exact.note_first_statistics();  // they may be loaded
+  if (!contents_->was_fetched) {  // weights may have been loaded
+    contents_->exact.note_first_statistics();
+    contents_->tracked.note_first_values();
+  }
   return as_arranged();
 }
 
@@ -171,7 +186,10 @@ TrainedModel ModuleVectors::as_arranged() {
   TrainedModel model;
   model.parameters = parameters();
   model.gradients = gradients();
-  model.statistics = buffers().first(contents_->statistics);
+  contents_->tracked.fetch(always_averaged());
+  const std::span<float> with_tracked = contents_->tracked.statistics();
+  model.statistics = with_tracked.empty() ? always_averaged() : with_tracked;
+  model.fit_to_codec = [this](Codec codec) { return contents_->fit_to_codec(codec); };
   model.optimizer_state = optimizer_state();
   model.optimizer_step = [this] { step(); };
   model.divides_by_state = divides_by_state(*optimizer_);
@@ -205,6 +223,8 @@ void ModuleVectors::take_back() {
 std::span<float> ModuleVectors::part(std::size_t first, std::size_t count) {
   return floats_of(host_).subspan(first, count);
 }
+
+std::span<float> ModuleVectors::always_averaged() { return buffers().first(contents_->statistics); }
 
 std::span<float> ModuleVectors::gradients() { return floats_of(host_gradients_); }
 
@@ -265,6 +285,10 @@ void ModuleVectors::fetch(std::span<float> part) {
   contents_->was_fetched = true;
   if (part.empty()) return;
   if (part.data() == contents_->exact.bits().data()) return contents_->exact.fetch();
+  if (part.data() == contents_->tracked.statistics().data()) {
+    fetch(always_averaged());
+    return contents_->tracked.fetch(always_averaged());
+  }
   if (part.data() == gradients().data()) gather_gradients();
   if (part.data() == parameters().data()) contents_->fixed.warn_of_changes();
   if (const auto copies = copies_of(part)) copies->host.copy_(copies->own);
@@ -280,7 +304,12 @@ void ModuleVectors::store(std::span<const float> part) {
     for (const ModuleTensor& listed : contents_->tensors) require_same_form(listed);
     contents_->fixed.warn_of_changes();
     contents_->fixed.forget();
-    return contents_->exact.store();
+    contents_->exact.store();
+    return contents_->tracked.note_first_values();
+  }
+  if (part.data() == contents_->tracked.statistics().data()) {
+    contents_->tracked.store(always_averaged());
+    return store(always_averaged());
   }
   // These are the group's gradients. All peers must step alike, whatever their own batches reached.
   if (part.data() == gradients().data()) contents_->forget_reached();

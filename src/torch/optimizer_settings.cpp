@@ -1,6 +1,7 @@
 #include "torch/optimizer_settings.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <set>
 
 #include "base/bytes.hpp"

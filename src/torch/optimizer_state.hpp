@@ -43,8 +43,9 @@ void visit_optimizer_steps(torch::optim::Optimizer& optimizer, const TensorSet& 
 
 // A parameter's state, created if there is none. LibTorch 1.13 finds it by the address of the
 // parameter's tensor as text, later versions by the address itself.
-template <class State>
-State& optimizer_state(torch::optim::Optimizer& optimizer, const torch::Tensor& parameter) {
+// The optimizer's type is a parameter, so that only the branch for this version is compiled.
+template <class State, class Optimizer>
+State& optimizer_state(Optimizer& optimizer, const torch::Tensor& parameter) {
   using Key = typename std::decay_t<decltype(optimizer.state())>::key_type;
   Key key;
   if constexpr (std::is_same_v<Key, std::string>) {

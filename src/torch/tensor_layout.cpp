@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <map>
 #include <numeric>
 #include <sstream>
@@ -15,6 +16,8 @@ using Lines = std::vector<std::string>;
 // Lines of frozen parameters only order them for their fingerprint. They may differ, because a run
 // may let its peers hold them in other forms (RunPlan::frozen).
 constexpr const char* frozen_kind = "frozen";
+// The last line of a layout with tracked buffers stands for their flags.
+constexpr const char* flags_key = "changed -";
 
 const char* kind_of(TensorRole role) {
   switch (role) {
@@ -56,6 +59,9 @@ Lines lines_in_order(const std::vector<ModuleTensor>& tensors, const TensorLayou
   Lines lines;
   lines.reserve(tensors.size());
   for (const std::size_t index : layout.order) lines.push_back(line_of(tensors[index]));
+  const auto flags = std::ranges::count_if(
+      tensors, [&](const ModuleTensor& listed) { return layout.is_tracked(listed); });
+  if (flags > 0) lines.push_back(fmt::format("{} [{}]", flags_key, flags));
   return lines;
 }
 
@@ -123,19 +129,23 @@ bool TensorLayout::is_statistic(const ModuleTensor& listed) const {
   }
 }
 
+bool TensorLayout::is_tracked(const ModuleTensor& listed) const {
+  return tracks_buffers && listed.role == TensorRole::buffer && listed.values.defined();
+}
+
 bool TensorLayout::is_compared(const ModuleTensor& listed) const {
   return listed.is_frozen() && !is_statistic(listed);
 }
 
 std::string own_layout(const std::vector<ModuleTensor>& tensors) {
-  TensorLayout layout{"any text", {}};
+  TensorLayout layout{"any text", {}, true};
   sort_tensors(tensors, {}, layout);
   return fmt::format("{}", fmt::join(lines_in_order(tensors, layout), "\n"));
 }
 
 Result<TensorLayout> match_layout(const std::vector<ModuleTensor>& tensors, std::string text) {
   const Lines wanted = split_lines(text);
-  TensorLayout layout{std::move(text), {}};
+  TensorLayout layout{std::move(text), {}, has_key_of(wanted, flags_key)};
   sort_tensors(tensors, wanted, layout);
   if (layout.text.empty()) return layout;
   const std::string difference = first_difference(lines_in_order(tensors, layout), wanted);

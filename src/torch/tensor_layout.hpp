@@ -15,9 +15,12 @@ namespace moshpit {
 struct TensorLayout {
   std::string text;                // empty for the layout of release 0.1.0
   std::vector<std::size_t> order;  // indices of all listed tensors
+  bool tracks_buffers = false;     // not in the layouts of releases 0.1.0 and 0.2.0
 
-  // Whether the tensor is part of TrainedModel::statistics.
+  // Whether the tensor is always averaged, in TrainedModel::statistics.
   bool is_statistic(const ModuleTensor& listed) const;
+  // Whether the tensor is averaged once a peer has changed it (TrackedBuffers).
+  bool is_tracked(const ModuleTensor& listed) const;
   // Whether the tensor counts in TrainedModel::frozen.
   bool is_compared(const ModuleTensor& listed) const;
 };

@@ -32,6 +32,10 @@ std::optional<Error> check_layout(const RunPlan& plan, const TrainedModel& model
                            quoted_line(ours, same), quoted_line(theirs, same)));
 }
 
+Codec codec_of_state(const RunPlan& plan) {
+  return plan.mode == TrainingMode::moshpit_sgd ? plan.codec : plan.state_codec;
+}
+
 std::optional<Error> check_attachments(const RunPlan& plan, const TrainedModel& model) {
   if (model.attachments.size() == plan.attachments) return std::nullopt;
   return Error(ErrorCode::incompatible,
@@ -52,7 +56,7 @@ std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model)
                      " gradients: the two counts must be equal.");
   }
   const bool nothing_but_states = plan.mode == TrainingMode::moshpit_sgd;
-  const Codec codec = nothing_but_states ? plan.codec : plan.state_codec;
+  const Codec codec = codec_of_state(plan);
   if (codec == Codec::int4) {
     return Error(ErrorCode::incompatible,
                  "int4 is too coarse for the parameters, which moshpit-sgd mode averages: start "
@@ -119,6 +123,7 @@ Result<TrainedModel> fit_to_plan(const RunPlan& plan, TrainedModel model) {
     model.layout = arranged->layout;
     model.frozen = arranged->frozen;
   }
+  if (model.fit_to_codec) model.guards_statistics |= model.fit_to_codec(codec_of_state(plan));
   if (plan.attachments == 0) model.attachments = {};
   for (const auto check : {check_layout, check_model, check_attachments}) {
     if (auto problem = check(plan, model)) return *std::move(problem);

@@ -16,8 +16,9 @@
 // even if they require one later: who fine-tunes some layers of a large model, or what was put
 // beside them, averages those alone. All peers bring the same weights for the others.
 //
-// Under a Trainer, peers match tensors and optimizer state by name. Buffers called running_* are
-// averaged. Late and resumed peers get all other buffers bit for bit, whatever their dtype. If a
+// Under a Trainer, peers match tensors and optimizer state by name. A finite float32 buffer is
+// averaged once any peer has changed it, unless the state is sent as int8, and stays exact until
+// then. Late and resumed peers get all other buffers bit for bit, whatever their dtype. If a
 // floating-point buffer or a frozen parameter changes without being averaged, TORCH_WARN says so.
 // If a tensor changes its shape or dtype, the next call throws a c10::Error that names it. A plan
 // without a layout, as in checkpoints of release 0.1.0, averages buffers() and sends nothing else.
@@ -112,6 +113,7 @@ class ModuleVectors {
   std::optional<Copies> copies_of(std::span<const float> part);
   void step_optimizer();
   std::span<float> part(std::size_t first, std::size_t count);
+  std::span<float> always_averaged();  // of buffers()
 
   torch::optim::Optimizer* optimizer_;
   std::shared_ptr<Contents> contents_;
