@@ -108,10 +108,10 @@ class Contents(Test):
         with zipfile.ZipFile(WHEEL) as wheel:
             names = "\n".join(wheel.namelist())
         self.assertIn("dist-info/licenses/LICENSE", names)
-        for name in ("libopenssl-static", "libprotobuf", "eigen", "pybind11"):
+        for name in ("libopenssl-static", "libprotobuf", "eigen", "pybind11", "highway"):
             self.assertRegex(names, rf"dist-info/licenses/bundled/{name}/\w")
         packages = {"libpng16": "libpng", "libprotobuf": "libprotobuf", "libfmt": "fmt",
-                    "libhwy": "libhwy", "libturbojpeg": "libjpeg-turbo", "libgcc_s_hwy": "gcc"}
+                    "libturbojpeg": "libjpeg-turbo"}
         for library in re.findall(r"\.libs/(\w+)", names):
             self.assertRegex(names, rf"licenses/bundled/{packages[library]}/\w")
 
