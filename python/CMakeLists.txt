@@ -34,7 +34,7 @@ set_target_properties(moshpit_python PROPERTIES OUTPUT_NAME _moshpit LIBRARY_OUT
 install(TARGETS moshpit_python DESTINATION moshpit COMPONENT python EXCLUDE_FROM_ALL)
 
 # Links, so that a change needs no build.
-file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} moshpit/*.py*)
+file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} moshpit/*.py* moshpit/_[a-z]*)
 file(MAKE_DIRECTORY ${package})
 foreach(file ${files})
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${CMAKE_CURRENT_BINARY_DIR}/${file} SYMBOLIC)

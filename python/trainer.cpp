@@ -164,7 +164,7 @@ void await_members(const Peer& peer) {
 
 // Raises the exception of a warning that the user's filters turn into one.
 void warn(const std::string& message) {
-  py::module_::import("moshpit.log").attr("warn")(in_words_of_python(message));
+  py::module_::import("moshpit._base.log").attr("warn")(in_words_of_python(message));
 }
 
 // A trainer with its model. Threads take turns with it.

@@ -36,7 +36,7 @@ struct NamedTensor {
 
 struct Weights {
   std::vector<NamedTensor> tensors;  // parameters and persistent buffers; names are unique
-  std::string extra_state;           // JSON (python/moshpit/extra_state.py), or empty
+  std::string extra_state;           // JSON (python/moshpit/_state/extra_state.py), or empty
   std::uint64_t frozen = 0;          // the number of frozen parameters, which no checkpoint holds
   std::string first_frozen;          // the name of one
 };

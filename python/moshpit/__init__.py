@@ -7,7 +7,7 @@ its optimizer, and a Trainer trains it together with the other peers.
 
 from typing import TYPE_CHECKING
 
-from moshpit import installation
+from moshpit._base import installation, moved
 from moshpit._moshpit import (
     Checkpoint, LostPeer, MemberStatus, Peer, RoundReport, RunPlan, Snapshot, StepHandle,
     StepOutcome, StepReport, Trainer, load_newest_checkpoint, plan_for, save_checkpoint, steps_for)
@@ -30,6 +30,7 @@ __all__ = [
     "load_state_dict", "plan_for", "save_checkpoint", "steps_for"]
 
 installation.warn_about_shared_files()
+moved.register_former_modules()
 
 
 class Error(Exception):

@@ -26,10 +26,10 @@ def attach(trainer: object, **options: Any) -> Attached:
     packages = {kind.__module__.partition(".trainer")[0] for kind in type(trainer).__mro__
                 if kind.__name__ == "Trainer"}
     if "transformers" in packages:
-        from moshpit.for_transformers import TransformersRun
+        from moshpit._integrations.transformers import TransformersRun
         return TransformersRun(trainer, options)
     for package in sorted(packages & {"lightning.pytorch", "pytorch_lightning"}):
-        from moshpit.for_lightning import attach_to
+        from moshpit._integrations.lightning import attach_to
         return attach_to(trainer, package, options)
     raise Error("invalid_argument", "attach() takes a Trainer of Transformers or Lightning, not a "
                                     f"{type(trainer).__name__}. In your own loop, and with "

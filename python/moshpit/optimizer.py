@@ -13,16 +13,18 @@ from torch.nn import DataParallel, Module
 from torch.nn.parallel import DistributedDataParallel
 from torch.utils.data import Sampler
 
-from moshpit import Error, log
-from moshpit.for_accelerate import prepared_of
-from moshpit.membership import Membership
-from moshpit.run_settings import RunArgument, RunSettings, positive_number, whole_number
-from moshpit.termination import Termination
-from moshpit.torch_batches import BatchWatch, PeerSampler, repeated, reseed
-from moshpit.torch_optimizers import OneOrMore, Optimizers, as_one
-from moshpit.torch_ranks import Ranks
-from moshpit.torch_schedule import Schedule
-from moshpit.torch_stepped_model import RankedModel, SteppedModel, SteppedOptions
+from moshpit import Error
+from moshpit._base import log
+from moshpit._base.arguments import positive_number, whole_number
+from moshpit._data.batches import BatchWatch, PeerSampler, repeated, reseed
+from moshpit._integrations.accelerate import prepared_of
+from moshpit._run.membership import Membership
+from moshpit._run.settings import RunArgument, RunSettings
+from moshpit._run.termination import Termination
+from moshpit._state.optimizer_list import OneOrMore, Optimizers, as_one
+from moshpit._step.ranks import Ranks
+from moshpit._step.schedule import Schedule
+from moshpit._step.stepped_model import RankedModel, SteppedModel, SteppedOptions
 
 T = TypeVar("T")
 

@@ -8,10 +8,11 @@ import threading
 import time
 from typing import Any, Dict, NamedTuple, Optional, Set, Tuple, Union
 
-from moshpit import Error, folder_files
+from moshpit import Error
+from moshpit._folder import files
+from moshpit._folder.checkpoints import Checkpoints, name_of
+from moshpit._folder.peers import MISSED_HEARTBEATS, Heartbeat, Presence, Registry, have_all_left
 from moshpit._moshpit import Checkpoint, Peer, RunPlan, Trainer, _typed_path
-from moshpit.folder_checkpoints import Checkpoints, name_of
-from moshpit.folder_peers import MISSED_HEARTBEATS, Heartbeat, Presence, Registry, have_all_left
 
 _log = logging.getLogger("moshpit")
 
@@ -50,7 +51,7 @@ class SharedFolder:
         self._refresh = refresh
         self._timeout = MISSED_HEARTBEATS * refresh
         self._registry = Registry(self.folder)
-        folder_files.prepare(self.folder, self._registry.folder)
+        files.prepare(self.folder, self._registry.folder)
         self._checkpoints = Checkpoints(self.folder, self._registry, refresh)
         self._presence: Optional[Presence] = None
         self._kept_at = time.monotonic()
@@ -234,7 +235,7 @@ class _Search:
 
     def _read(self) -> _View:
         runs = self._registry.runs()
-        text = folder_files.read(self._registry.invite_file)
+        text = files.read(self._registry.invite_file)
         records = self._registry.records()
         found = [Heartbeat(record.invite, record.run, record.time_ns)
                  for record in records.values() if record and record.invite]

@@ -12,23 +12,16 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.optim import Optimizer
 
-from moshpit import (
-    Error,
-    RunPlan,
-    TrainedModel,
-    Trainer,
-    TrainingWarning,
-    layout,
-    torch_buffers,
-    torch_gradients,
-    torch_names,
-)
-from moshpit.layout import Entry
-from moshpit.torch_buffers import NamedBuffers, PositionalBuffers
-from moshpit.torch_frozen import FrozenWatch, fingerprint
-from moshpit.torch_optimizer import WrappedOptimizer, needing_sparse_gradients, placement_of
-from moshpit.torch_optimizers import OneOrMore, as_one, members_of, name_of
-from moshpit.torch_tensors import (
+from moshpit import Error, RunPlan, TrainedModel, Trainer, TrainingWarning
+from moshpit._state import layout
+from moshpit._state.buffers import NamedBuffers, PositionalBuffers, survey_buffers
+from moshpit._state.frozen import FrozenWatch, fingerprint
+from moshpit._state.gradients import are_finite, fetch_gradient, store_gradient
+from moshpit._state.layout import Entry
+from moshpit._state.names import survey_names
+from moshpit._state.optimizer_list import OneOrMore, as_one, members_of, name_of
+from moshpit._state.optimizer_state import WrappedOptimizer, needing_sparse_gradients, placement_of
+from moshpit._state.tensors import (
     Vector,
     as_real,
     assign,
@@ -221,7 +214,7 @@ class TorchModel(TrainedModel):
             sparse = needing_sparse_gradients(self._wrapped.inner)
             for name, parameter in self._parameters().items():
                 values = self._values_to_store(self._vectors[part].views[name])
-                torch_gradients.store_gradient(parameter, values, parameter in sparse)
+                store_gradient(parameter, values, parameter in sparse)
                 self._vectors[part].copies.add(name)
         elif part == "own_memory":
             if not self.own_memory[0]:
@@ -245,7 +238,7 @@ class TorchModel(TrainedModel):
     def gradients_are_finite(self) -> bool:
         self._buffers.check()
         trained = self._parameters()
-        return self._wrapped.scales_in_step() or torch_gradients.are_finite(trained.values())
+        return self._wrapped.scales_in_step() or are_finite(trained.values())
 
     def _copy_range(self, method: Callable[[str], None], part: str, values: range) -> None:
         self._range = values
@@ -272,7 +265,7 @@ class TorchModel(TrainedModel):
             self._has_freed = True
 
     def _fetch_gradient(self, gradient: Optional[Tensor], view: Tensor) -> None:
-        torch_gradients.fetch_gradient(gradient, view)
+        fetch_gradient(gradient, view)
 
     def _values_to_store(self, view: Tensor) -> Tensor:
         return view
@@ -324,12 +317,12 @@ class TorchModel(TrainedModel):
         entries = self._survey()
         local = [one for one in entries if mode == "outer" and one.kind == layout.OPTIMIZER]
         entries = [one for one in entries if mode != "outer" or one.kind != layout.OPTIMIZER]
-        entries += torch_buffers.survey(self.module, self._also_averaged)
+        entries += survey_buffers(self.module, self._also_averaged)
         if text:
             ours, entries = entries, layout.parse(text)
             layout.check_same_tensors(ours, entries)
         else:
-            entries += torch_names.survey(self.module, entries)
+            entries += survey_names(self.module, entries)
         buffers = NamedBuffers(self.module, self._also_averaged, entries, int8)
         self._arrange(text or layout.to_text(entries), entries + local, buffers)
         return buffers

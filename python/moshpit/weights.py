@@ -8,10 +8,11 @@ import torch
 from torch import Tensor
 from torch.nn import Module
 
-from moshpit import Error, RunPlan, extra_state, layout
+from moshpit import Error, RunPlan
 from moshpit._moshpit import _load_file_or_newest, _typed_path, _weights_of
-from moshpit.torch_buffers import PositionalBuffers
-from moshpit.torch_tensors import _prefix_of, dtype_named, entry_for, parameters_of
+from moshpit._state import extra_state, layout
+from moshpit._state.buffers import PositionalBuffers
+from moshpit._state.tensors import _prefix_of, dtype_named, entry_for, parameters_of
 
 _FIX = "pass the model that was trained, with the same layers frozen."
 

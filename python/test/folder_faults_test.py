@@ -20,7 +20,8 @@ from unittest import mock
 
 import moshpit
 from averaging_test import Line, Test, together
-from moshpit import folder_checkpoints, folder_files, folder_peers, shared_folder
+from moshpit import shared_folder
+from moshpit._folder import checkpoints, files, peers
 
 # With this heartbeat the timeout is 100 s. A test that must not wait for it checks the log.
 USUAL = 20.0
@@ -125,7 +126,7 @@ class Exits(FolderTest):
             saving.release()
             return file
 
-        with mock.patch.object(folder_checkpoints, "save_checkpoint", save):
+        with mock.patch.object(checkpoints, "save_checkpoint", save):
             together(*(machine.leave for machine in machines))
         self.replacement()
 
@@ -139,7 +140,7 @@ class Exits(FolderTest):
             waiting.wait(60)
             return moshpit.save_checkpoint(*arguments)
 
-        with mock.patch.object(folder_checkpoints, "save_checkpoint", save), \
+        with mock.patch.object(checkpoints, "save_checkpoint", save), \
                 mock.patch.object(shared_folder._log, "info", lambda *_: waiting.set()), \
                 mock.patch.object(shared_folder._Search, "_try_to_join") as connect:
             _, second = together(first.leave, lambda: saving.wait(60) and self.machine())
@@ -161,9 +162,9 @@ class Exits(FolderTest):
 
     def test_an_exit_counts_only_with_those_of_all_peers_that_it_names(self):
         def left(*others):
-            return folder_peers.Record("run", 0, "", left=True, others=list(others))
+            return peers.Record("run", 0, "", left=True, others=list(others))
 
-        all_left = folder_peers.have_all_left
+        all_left = peers.have_all_left
         self.assertTrue(all_left({"a": left("b"), "b": left("a")}, "run"))
         self.assertFalse(all_left({"a": left("b"), "b": left("c")}, "run"))
         self.assertFalse(all_left({"a": left(), "b": None}, "run"))
@@ -192,7 +193,7 @@ class Exits(FolderTest):
         while not machine.trainer.finished():
             machine.train(1)
         machine.folder.finish(machine.trainer)
-        with mock.patch.object(folder_checkpoints, "save_checkpoint") as save:
+        with mock.patch.object(checkpoints, "save_checkpoint") as save:
             machine.leave()
         save.assert_not_called()
 
@@ -212,7 +213,7 @@ class Exits(FolderTest):
             machine.leave()
             return file
 
-        with mock.patch.object(folder_checkpoints, "save_checkpoint", save):
+        with mock.patch.object(checkpoints, "save_checkpoint", save):
             machine.folder.keep(machine.trainer, every=0)
         self.replacement()
 
@@ -234,23 +235,23 @@ class BadReads(FolderTest):
         old_text = invite.read_text()
         old.leave()
         first = self.machine(QUICK)
-        read = folder_files.read
+        read = files.read
         for text in (None, "", invite.read_text()[:40], old_text):
             with self.subTest(text=text and len(text)), mock.patch.object(
-                    folder_files, "read", lambda file, t=text: t if file == invite else read(file)):
+                    files, "read", lambda file, t=text: t if file == invite else read(file)):
                 self.await_heartbeats(first, 2)
                 self.assertFalse(first.peer.has_left())
                 self.assertEqual(self.machine(1.0).peer.run, first.peer.run)
 
     def test_failed_reads_are_retried(self):
         first = self.machine()
-        for owner, name in ((folder_files, "read"), (pathlib.Path, "iterdir")):
+        for owner, name in ((files, "read"), (pathlib.Path, "iterdir")):
             with mock.patch.object(owner, name, failing(errno.ESTALE, 4, getattr(owner, name))):
                 self.assertEqual(self.machine(1.0).peer.run, first.peer.run)
 
     def test_heartbeats_and_training_continue_while_all_reads_fail(self):
         first = self.machine(QUICK)
-        with mock.patch.object(folder_files, "read", failing(errno.EIO)), \
+        with mock.patch.object(files, "read", failing(errno.EIO)), \
                 mock.patch.object(pathlib.Path, "iterdir", failing(errno.EIO)):
             self.await_heartbeats(first, 2)
             with self.assertWarnsRegex(UserWarning, "Cannot save a checkpoint"):
@@ -260,11 +261,11 @@ class BadReads(FolderTest):
 
     def test_a_folder_that_looks_empty_starts_no_second_run(self):
         first = self.machine()
-        claim = folder_peers.Registry.claim
+        claim = peers.Registry.claim
         with contextlib.ExitStack() as stale:
-            stale.enter_context(mock.patch.object(folder_files, "read", return_value=None))
+            stale.enter_context(mock.patch.object(files, "read", return_value=None))
             stale.enter_context(mock.patch.object(pathlib.Path, "iterdir", return_value=[]))
-            with mock.patch.object(folder_peers.Registry, "claim",
+            with mock.patch.object(peers.Registry, "claim",
                                    lambda *arguments: stale.close() or claim(*arguments)):
                 self.assertEqual(self.machine(1.0).peer.run, first.peer.run)
 
@@ -272,9 +273,9 @@ class BadReads(FolderTest):
         first = self.machine()
         first.train(2)
         first.leave()
-        listed = folder_checkpoints.Checkpoints.listed
+        listed = checkpoints.Checkpoints.listed
         stale = [{}] * 4
-        with mock.patch.object(folder_checkpoints.Checkpoints, "listed",
+        with mock.patch.object(checkpoints.Checkpoints, "listed",
                                lambda self: stale.pop() if stale else listed(self)):
             self.assertEqual(self.replacement(refresh=1.0).checkpoint.local_steps, 2)
 
@@ -282,13 +283,13 @@ class BadReads(FolderTest):
         self.machine().leave()
         errors = [moshpit.Error("io", "Reading it failed: Stale file handle.")] * 5
         loads = [*errors, moshpit.load_newest_checkpoint(self.path)]
-        with mock.patch.object(folder_checkpoints, "load_newest_checkpoint", side_effect=loads):
+        with mock.patch.object(checkpoints, "load_newest_checkpoint", side_effect=loads):
             self.replacement(refresh=1.0)
 
     def test_a_peer_leaves_and_saves_nothing_once_a_later_run_has_started(self):
         machine = self.machine(QUICK)
         with mock.patch("warnings.warn") as warn:
-            folder_files.create(self.path / "peers" / "run-2", "another\n")
+            files.create(self.path / "peers" / "run-2", "another\n")
             wait_until(lambda: warn.called)
         self.assertTrue(machine.peer.has_left())
         machine.leave()
@@ -313,7 +314,7 @@ class Folders(FolderTest):
         mounts = self.path / "mounts"
         mounts.write_text(f"bucket {self.path} fuse.gcsfuse rw 0 0\n/dev/a / ext4 rw 0 0\n"
                           f"server:/ {self.path}/my\\040nfs nfs4 rw 0 0\n")
-        with mock.patch.object(folder_files, "_MOUNTS", mounts):
+        with mock.patch.object(files, "_MOUNTS", mounts):
             self.assert_refused("bucket mount (gcsfuse)")
             moshpit.SharedFolder(self.path / "my nfs" / "run")
 
@@ -326,8 +327,8 @@ class Folders(FolderTest):
                 machine.folder.keep(machine.trainer, every=0)
             finally:
                 os.umask(before)
-            files = [self.path / "invite", self.path / "peers" / f"{machine.peer.id}.json"]
-            self.assertEqual([stat.S_IMODE(file.stat().st_mode) for file in files], [mode] * 2)
+            paths = [self.path / "invite", self.path / "peers" / f"{machine.peer.id}.json"]
+            self.assertEqual([stat.S_IMODE(path.stat().st_mode) for path in paths], [mode] * 2)
             self.assertEqual(stat.S_IMODE(next(self.path.glob("step-*")).stat().st_mode), 0o640)
             machine.leave()
 

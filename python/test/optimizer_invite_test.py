@@ -11,7 +11,7 @@ import unittest
 from unittest import mock
 
 import moshpit
-from moshpit.monitor import Monitor
+from moshpit._run.monitor import Monitor
 from optimizer_runs import TIMEOUT, OptimizerRuns, batch_of, small_model, step, weights, wrap
 from page_test import get
 
@@ -115,7 +115,7 @@ class PremadeInvite(OptimizerRuns):
         self.assertEqual([record.getMessage() for record in logs.records], ["split", "healed"])
 
     def test_a_wait_is_logged_and_can_be_interrupted(self):
-        with mock.patch("moshpit.arrival.logger.info") as info:
+        with mock.patch("moshpit._run.arrival.logger.info") as info:
             info.side_effect = lambda *_: os.kill(os.getpid(), signal.SIGINT)
             with self.assertRaises(KeyboardInterrupt):
                 self.wrap(small_model(), run=new_invite(), listen="", outbound_only=True)

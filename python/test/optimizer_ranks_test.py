@@ -16,7 +16,7 @@ import moshpit.optimizer
 import torch
 import torch._dynamo  # which every optimizer imports; once, before the processes are forked
 import torch.distributed as dist
-from moshpit.torch_shards import gathered
+from moshpit._state.shards import gathered
 from optimizer_runs import BATCH, TIMEOUT, OptimizerRuns, batch_of, forking, step, wrap
 from torch import nn
 from torch.distributed.device_mesh import init_device_mesh

@@ -13,7 +13,7 @@ from unittest import mock
 
 import moshpit
 import moshpit.optimizer
-from moshpit import termination
+from moshpit._run import termination
 from optimizer_runs import (
     MODES,
     TIMEOUT,

@@ -230,7 +230,7 @@ class OnADevice(OptimizerRuns):
     """The code for a GPU, on the CPU."""
 
     def setUp(self):
-        for module in ("torch_stepped_model", "torch_batches"):
+        for module in ("_step.stepped_model", "_data.batches"):
             patch = mock.patch(f"moshpit.{module}.is_on_host", lambda _: False)
             patch.start()
             self.addCleanup(patch.stop)

@@ -106,7 +106,8 @@ class SharedFolder(unittest.TestCase):
             clock.return_value += 100
 
         with mock.patch("moshpit.shared_folder.time.monotonic", clock), \
-                mock.patch("moshpit.folder_checkpoints.save_checkpoint", side_effect=save) as saved:
+                mock.patch("moshpit._folder.checkpoints.save_checkpoint",
+                           side_effect=save) as saved:
             for _ in range(10):  # batches of 25 s
                 clock.return_value += 25
                 folder.keep(trainer, every=60)

@@ -13,7 +13,7 @@ import moshpit
 import numpy as np
 import torch
 from averaging_test import pair, together
-from moshpit.run_settings import _outer_defaults
+from moshpit._run.settings import _outer_defaults
 from optimizer_runs import BATCH, TIMEOUT, batch_of, loss_of, small_model, step, weights, wrap
 from torch.nn.utils import vector_to_parameters
 from torch_runs import Runs

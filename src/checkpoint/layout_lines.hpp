@@ -1,4 +1,4 @@
-// Parses RunPlan::layout, as a TorchModel (python/moshpit/layout.py) or the LibTorch adapter
+// Parses RunPlan::layout, as a TorchModel (python/moshpit/_state/layout.py) or the LibTorch adapter
 // (torch/tensor_layout.hpp) writes it. The text comes from a file and may be anything. Any thread.
 #pragma once
 

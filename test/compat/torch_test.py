@@ -5,6 +5,7 @@
 """
 
 import os
+import pathlib
 import sys
 import types
 import unittest
@@ -175,6 +176,15 @@ class ByKeyword(python_calls.Calls):
 
 class ByPosition(ByKeyword):
     by_keyword = False
+
+
+class Pickles020(unittest.TestCase):
+    def test_objects_that_a_script_has_pickled_load(self):
+        path = pathlib.Path(__file__).parent / "0.2.0" / "files" / "pickled.pt"
+        model, sampler, inner = torch.load(path, weights_only=False)
+        self.assertEqual(model(torch.ones(2)).item(), 6)
+        self.assertEqual(sorted(sampler), [0, 1, 2])
+        self.assertEqual([group["lr"] for group in inner.param_groups], [0.5, 0.25])
 
 
 if __name__ == "__main__":

@@ -3,10 +3,10 @@
 from typing import Any, Optional
 
 from moshpit import Error
+from moshpit._base.log import logger
+from moshpit._folder.own_folder import OwnFolder
 from moshpit._moshpit import Checkpoint, Peer, RunPlan, _is_of_invite
-from moshpit.log import logger
-from moshpit.own_folder import OwnFolder
-from moshpit.run_settings import RunSettings
+from moshpit._run.settings import RunSettings
 
 
 def arrive(settings: RunSettings, model: Any,

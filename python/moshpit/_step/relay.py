@@ -5,8 +5,8 @@ import types
 from typing import Any, Callable
 
 from moshpit._moshpit import RunPlan
-from moshpit.torch_ranks import Ranks
-from moshpit.torch_stepped_model import SteppedModel
+from moshpit._step.ranks import Ranks
+from moshpit._step.stepped_model import SteppedModel
 
 
 class Relay:

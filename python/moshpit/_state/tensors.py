@@ -11,8 +11,8 @@ from torch import Tensor
 from torch.nn import Module, UninitializedBuffer, UninitializedParameter
 
 from moshpit import Error
-from moshpit.layout import Entry
-from moshpit.torch_shards import sharded_like
+from moshpit._state.layout import Entry
+from moshpit._state.shards import sharded_like
 
 # torch.compile and activation checkpointing add these, and need not be used on every peer.
 _WRAPPERS = ("_orig_mod", "_checkpoint_wrapped_module")

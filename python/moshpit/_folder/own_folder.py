@@ -5,7 +5,8 @@ import os
 import time
 from typing import Optional
 
-from moshpit import Error, log
+from moshpit import Error
+from moshpit._base import log
 from moshpit._moshpit import (
     Checkpoint,
     RunPlan,

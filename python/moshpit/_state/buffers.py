@@ -15,9 +15,10 @@ import torch
 from torch import Tensor
 from torch.nn import Module
 
-from moshpit import Error, TrainingWarning, extra_state
-from moshpit.layout import ATTACHMENT, BUFFER, CHANGED, EXTRA, NON_PERSISTENT, ROOM, Entry
-from moshpit.torch_tensors import (
+from moshpit import Error, TrainingWarning
+from moshpit._state import extra_state
+from moshpit._state.layout import ATTACHMENT, BUFFER, CHANGED, EXTRA, NON_PERSISTENT, ROOM, Entry
+from moshpit._state.tensors import (
     Buffer,
     Vector,
     as_real,
@@ -68,7 +69,7 @@ class PositionalBuffers:
         return {entry.name: _with_shape_of(entry, found) for entry in self.statistics.entries}
 
 
-def survey(module: Module, also_averaged: Iterable[str]) -> list[Entry]:
+def survey_buffers(module: Module, also_averaged: Iterable[str]) -> list[Entry]:
     """Returns the lines of the layout for NamedBuffers."""
     entries = []
     for name, buffer in _all_buffers(module, also_averaged).items():

@@ -5,8 +5,8 @@ from typing import Any, Callable, Optional
 from torch.optim import Optimizer
 
 from moshpit import Error
-from moshpit.torch_optimizer import is_a
-from moshpit.torch_optimizers import OneOrMore, Optimizers
+from moshpit._state.optimizer_list import OneOrMore, Optimizers
+from moshpit._state.optimizer_state import is_a
 
 
 class Prepared:

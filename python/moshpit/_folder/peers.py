@@ -17,7 +17,7 @@ import weakref
 from pathlib import Path
 from typing import NamedTuple, Optional
 
-from moshpit import folder_files
+from moshpit._folder import files
 from moshpit._moshpit import Peer
 
 MISSED_HEARTBEATS = 5  # after so many, a machine counts as dead
@@ -80,7 +80,7 @@ class Registry:
         while True:
             number = len(runs) + 1
             if not self._runs.get(number):
-                text = folder_files.read(self._run_file(number))
+                text = files.read(self._run_file(number))
                 if text is None and number not in self._runs:
                     return runs
                 self._runs[number] = text.strip() if text and text.endswith("\n") else ""
@@ -97,7 +97,7 @@ class Registry:
     def claim(self, number: int, run: str) -> bool:
         """Makes `run` the folder's run of that number, unless another machine was first."""
         try:
-            folder_files.create(self._run_file(number), f"{run}\n")
+            files.create(self._run_file(number), f"{run}\n")
         except FileExistsError:
             self._runs.setdefault(number, "")
             return False
@@ -113,7 +113,7 @@ class Registry:
 
     def _record_of(self, peer: str) -> Optional[Record]:
         try:
-            fields = json.loads(folder_files.read(self.record_file(peer)) or "")
+            fields = json.loads(files.read(self.record_file(peer)) or "")
             return Record(*(fields[name] for name in Record._fields))
         except (ValueError, KeyError, TypeError):
             return None
@@ -193,7 +193,7 @@ class Presence:
                     self._write_record(invite, left=False)
                 finally:
                     if invite:
-                        folder_files.replace(self._registry.invite_file,
+                        files.replace(self._registry.invite_file,
                                              f"{invite} {self.run} {time.time_ns()}")
             except OSError as error:
                 warnings.warn(f"Cannot write the heartbeat to the shared folder: {error}",
@@ -212,7 +212,7 @@ class Presence:
             unchanged = unchanged + heartbeats if record == before else 0
             self._watched[peer] = (record, unchanged)
             if unchanged >= MISSED_HEARTBEATS and peer != self._id:
-                folder_files.remove(self._registry.record_file(peer))
+                files.remove(self._registry.record_file(peer))
                 del self._watched[peer]
 
     def _write_record(self, invite: str, *, left: bool) -> None:
@@ -220,4 +220,4 @@ class Presence:
                   if record and record.run == self.run and not record.left}
         others = sorted((self._members | listed) - {self._id})
         record = Record(self.run, time.time_ns(), invite, left, others)
-        folder_files.replace(self._registry.record_file(self._id), json.dumps(record._asdict()))
+        files.replace(self._registry.record_file(self._id), json.dumps(record._asdict()))

@@ -6,7 +6,7 @@ from typing import Any, Callable
 from torch.optim.lr_scheduler import ReduceLROnPlateau
 
 from moshpit import Error
-from moshpit.torch_optimizer import is_a
+from moshpit._state.optimizer_state import is_a
 
 
 class Schedule:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 def warn_about_shared_files() -> None:
     """pip lets two distributions write the same files, and deletes them with either one."""
-    site_packages = Path(__file__).parents[1]
+    site_packages = Path(__file__).parents[2]
     if any(site_packages.glob("moshpit-[0-9]*.dist-info")):
         warnings.warn(
             "The distributions 'moshpit' and 'moshpit-sgd' are both installed and share files, so "

@@ -6,8 +6,8 @@ from typing import Any, Optional
 from torch import Tensor
 from transformers import TrainerCallback, TrainerControl, TrainerState, TrainingArguments
 
+from moshpit._data.batches import reseed
 from moshpit.optimizer import Optimizer
-from moshpit.torch_batches import reseed
 
 
 class TransformersRun(TrainerCallback):

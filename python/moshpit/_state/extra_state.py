@@ -12,7 +12,7 @@ import numpy as np
 import torch
 
 from moshpit import Error
-from moshpit.torch_tensors import bytes_of, dtype_name, dtype_named, is_dense
+from moshpit._state.tensors import bytes_of, dtype_name, dtype_named, is_dense
 
 _SEQUENCES = {kind.__name__: kind for kind in (list, tuple, set, frozenset, torch.Size)}
 _MAPPINGS = {kind.__name__: kind for kind in (dict, OrderedDict)}

@@ -10,10 +10,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Optional
 
-from moshpit import Error, folder_files
+from moshpit import Error
+from moshpit._folder import files
+from moshpit._folder.deferred_signals import deferred_signals
+from moshpit._folder.peers import MISSED_HEARTBEATS, Registry
 from moshpit._moshpit import Checkpoint, Trainer, load_newest_checkpoint, save_checkpoint
-from moshpit.deferred_signals import deferred_signals
-from moshpit.folder_peers import MISSED_HEARTBEATS, Registry
 
 _log = logging.getLogger("moshpit")
 
@@ -34,7 +35,7 @@ class Checkpoints:
         self._pause = refresh / 20
         self._timeout = MISSED_HEARTBEATS * refresh
         self._lock_timeout = max(refresh, _SHORTEST_LOCK_TIMEOUT)
-        self._lock = folder_files.Lock(registry.folder / "saving", self._lock_timeout)
+        self._lock = files.Lock(registry.folder / "saving", self._lock_timeout)
         self._latest = registry.folder / "saved"  # the step of the last save, and "final"
         self._passed_over: dict[int, int] = {}  # diverged or corrupt, newer than the one loaded
 
@@ -88,12 +89,12 @@ class Checkpoints:
             return
         with deferred_signals():
             file = save_checkpoint(self._folder, trainer)
-        folder_files.share_with_group(self._folder / name_of(own))
+        files.share_with_group(self._folder / name_of(own))
         _log.info("Saved the checkpoint %s.", file)
-        folder_files.replace(self._latest, f"{own}{' final' if final else ''}\n")
+        files.replace(self._latest, f"{own}{' final' if final else ''}\n")
 
     def _is_final(self, step: int) -> bool:
-        return folder_files.read(self._latest) == f"{step} final\n"
+        return files.read(self._latest) == f"{step} final\n"
 
     def load_final(self) -> Optional[Checkpoint]:
         """Returns the model that the run ended with, if a peer has saved it."""
@@ -130,7 +131,7 @@ class Checkpoints:
 
     def _await_latest(self) -> None:
         """Waits for a lagging listing to show the checkpoint that was saved last."""
-        match = re.fullmatch(r"(\d+)( final)?\n", folder_files.read(self._latest) or "")
+        match = re.fullmatch(r"(\d+)( final)?\n", files.read(self._latest) or "")
         if not match or max(self.listed(), default=-1) >= int(match[1]):
             return
         name = name_of(int(match[1]))
@@ -141,7 +142,7 @@ class Checkpoints:
             if time.monotonic() >= deadline:
                 warnings.warn(f"{name} is missing from {self._folder}, so the run continues "
                               "without it.", stacklevel=2)
-                folder_files.remove(self._latest)
+                files.remove(self._latest)
                 return
             time.sleep(self._pause)
 

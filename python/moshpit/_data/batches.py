@@ -13,7 +13,7 @@ from torch.nn import Module
 from torch.utils.data import Sampler
 
 from moshpit import Error
-from moshpit.torch_tensors import bytes_of, is_dense, is_on_host
+from moshpit._state.tensors import bytes_of, is_dense, is_on_host
 
 T = TypeVar("T")
 

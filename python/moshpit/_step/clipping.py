@@ -5,8 +5,8 @@ from collections.abc import Iterable
 import torch
 from torch import Tensor
 
-from moshpit.torch_shards import gathered, is_sharded, local_part
-from moshpit.torch_tensors import as_real
+from moshpit._state.shards import gathered, is_sharded, local_part
+from moshpit._state.tensors import as_real
 
 _EPSILON = 1e-6  # as in torch.nn.utils.clip_grad_norm_()
 

@@ -13,9 +13,9 @@ from torch import Tensor
 from torch.optim import Optimizer
 
 from moshpit import Error
-from moshpit.layout import OPTIMIZER, Entry
-from moshpit.torch_optimizers import members_of, name_of
-from moshpit.torch_tensors import as_real, entry_for
+from moshpit._state.layout import OPTIMIZER, Entry
+from moshpit._state.optimizer_list import members_of, name_of
+from moshpit._state.tensors import as_real, entry_for
 
 _SETTINGS_LIMIT = 200  # bytes, as in TrainedModel.optimizer_settings()
 _SWITCHES = ("amsgrad", "centered", "maximize", "nesterov")  # others only choose a kernel

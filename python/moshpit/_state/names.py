@@ -8,13 +8,13 @@ from collections import Counter
 from torch import Tensor
 from torch.nn import Module
 
-from moshpit.layout import ATTACHMENT, BUFFER, DTYPE, FROZEN, PARAMETER, TIED, Entry
-from moshpit.torch_tensors import buffers_of, dtype_name, modules_of, parameters_of
+from moshpit._state.layout import ATTACHMENT, BUFFER, DTYPE, FROZEN, PARAMETER, TIED, Entry
+from moshpit._state.tensors import buffers_of, dtype_name, modules_of, parameters_of
 
 _STORED_AS = {"real": "float32", "complex": "complex64"}
 
 
-def survey(module: Module, entries: list[Entry]) -> list[Entry]:
+def survey_names(module: Module, entries: list[Entry]) -> list[Entry]:
     """Returns the dtypes, the other names of tied parameters, and the number of frozen ones."""
     stored = {entry.name: _STORED_AS.get(entry.dtype, entry.dtype)
               for entry in entries if entry.kind in (PARAMETER, BUFFER, ATTACHMENT)}

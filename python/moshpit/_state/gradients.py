@@ -11,7 +11,7 @@ from typing import Optional
 import torch
 from torch import Tensor
 
-from moshpit.torch_tensors import as_real, assign
+from moshpit._state.tensors import as_real, assign
 
 _MARKER = 2.0**-90  # far below any gradient that matters, and still a float32 when weighted
 

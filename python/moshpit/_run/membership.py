@@ -6,18 +6,19 @@ import time
 import weakref
 from typing import Any, Optional
 
-from moshpit import Error, log
+from moshpit import Error
+from moshpit._base import log
+from moshpit._base.log import logger
+from moshpit._data.batches import BatchWatch
+from moshpit._folder.own_folder import OwnFolder
 from moshpit._moshpit import Checkpoint, Peer, StepReport, Trainer
-from moshpit.arrival import arrive
-from moshpit.log import logger
-from moshpit.monitor import Monitor
-from moshpit.own_folder import OwnFolder
-from moshpit.relay import Relay
-from moshpit.run_settings import RunSettings, steps_per_period
+from moshpit._run.arrival import arrive
+from moshpit._run.monitor import Monitor
+from moshpit._run.settings import RunSettings, steps_per_period
+from moshpit._step.ranks import Ranks
+from moshpit._step.relay import Relay
+from moshpit._step.stepped_model import SteppedModel
 from moshpit.shared_folder import SharedFolder
-from moshpit.torch_batches import BatchWatch
-from moshpit.torch_ranks import Ranks
-from moshpit.torch_stepped_model import SteppedModel
 
 
 class Membership:

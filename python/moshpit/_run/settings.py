@@ -1,12 +1,13 @@
 """RunSettings: checks the arguments of an Optimizer, and turns them into a plan and a peer."""
 
 import math
-import numbers
 import os
 import re
 from typing import Any, Optional, Union
 
-from moshpit import Error, log
+from moshpit import Error
+from moshpit._base import log
+from moshpit._base.arguments import whole_number
 from moshpit._moshpit import PeerOptions, RunPlan, _invite_in, _typed_path, plan_for, steps_for
 
 RunArgument = Union[str, "os.PathLike[str]", None]
@@ -87,19 +88,6 @@ def _outer_defaults(given: RunPlan, parameters: int) -> dict[str, Any]:
 
 def steps_per_period(plan: RunPlan) -> int:
     return 1 if plan.mode == "collective" or plan.period_time else plan.period
-
-
-def whole_number(name: str, value: object) -> int:
-    number = positive_number(name, value)
-    if number != int(number):
-        raise Error("invalid_argument", f"`{name}` must be a whole number, not {value!r}.")
-    return int(number)
-
-
-def positive_number(name: str, value: object) -> float:
-    if not isinstance(value, numbers.Real) or not 0 < float(value) < math.inf:
-        raise Error("invalid_argument", f"`{name}` must be a positive number, not {value!r}.")
-    return float(value)
 
 
 def _is_field(kind: type, name: str) -> bool:

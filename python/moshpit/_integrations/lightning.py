@@ -6,9 +6,10 @@ from typing import Any, Optional
 
 from torch import Tensor
 
-from moshpit import Error, log
+from moshpit import Error
+from moshpit._base import log
+from moshpit._data.batches import reseed
 from moshpit.optimizer import Optimizer
-from moshpit.torch_batches import reseed
 
 
 class LightningRun:

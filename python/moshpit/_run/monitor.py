@@ -6,8 +6,8 @@ import time
 import weakref
 from typing import Optional
 
+from moshpit._base.log import logger
 from moshpit._moshpit import DownloadProgress, MemberStatus, Peer, StepReport
-from moshpit.log import logger
 
 _TICK = 0.5  # seconds
 _LOOKUP_PER_PEER = 0.25  # seconds between two lookups of the members, for each of them

@@ -8,8 +8,8 @@ import torch
 from torch import Tensor
 
 from moshpit import TrainingWarning
-from moshpit.torch_shards import local_part
-from moshpit.torch_tensors import as_real, bytes_of
+from moshpit._state.shards import local_part
+from moshpit._state.tensors import as_real, bytes_of
 
 _SAMPLES = 1000  # values of each tensor; reading a whole pretrained model would take too long
 

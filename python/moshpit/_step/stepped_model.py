@@ -9,17 +9,19 @@ from torch import Tensor
 from torch.nn import Module
 from torch.optim import Optimizer
 
-from moshpit import Error, log, torch_gradients
-from moshpit.run_settings import positive_number
-from moshpit.torch_clipping import Gradients
-from moshpit.torch_frozen import sample_of
+from moshpit import Error
+from moshpit._base import log
+from moshpit._base.arguments import positive_number
+from moshpit._state.frozen import sample_of
+from moshpit._state.gradients import fetch_gradient
+from moshpit._state.optimizer_list import members_of
+from moshpit._state.optimizer_state import is_a
+from moshpit._state.shards import gathered, is_sharded
+from moshpit._state.tensors import as_real, is_on_host
+from moshpit._step.clipping import Gradients
+from moshpit._step.ranks import Ranks
+from moshpit._step.schedule import Schedule
 from moshpit.torch_model import TorchModel
-from moshpit.torch_optimizer import is_a
-from moshpit.torch_optimizers import members_of
-from moshpit.torch_ranks import Ranks
-from moshpit.torch_schedule import Schedule
-from moshpit.torch_shards import gathered, is_sharded
-from moshpit.torch_tensors import as_real, is_on_host
 
 
 class SteppedOptions(NamedTuple):
@@ -122,7 +124,7 @@ class RankedModel(SteppedModel):
     def _fetch_gradient(self, gradient: Optional[Tensor], view: Tensor) -> None:
         whole = None if gradient is None else gathered(gradient)
         if self._ranks.index == 0:
-            torch_gradients.fetch_gradient(whole, view)
+            fetch_gradient(whole, view)
 
     def _values_to_store(self, view: Tensor) -> Tensor:
         values = view if self._ranks.index == 0 else torch.empty_like(view)

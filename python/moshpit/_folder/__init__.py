@@ -1,0 +1,1 @@
+"""Folders with checkpoints, shared or of one machine. Nothing here needs PyTorch."""

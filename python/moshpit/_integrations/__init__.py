@@ -1,0 +1,1 @@
+"""Adapters for Transformers, Lightning and Accelerate."""

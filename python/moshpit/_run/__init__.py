@@ -1,0 +1,1 @@
+"""This machine's part in a run: its settings, arrival, membership, monitor and termination."""

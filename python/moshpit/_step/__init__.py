@@ -1,0 +1,1 @@
+"""One step of the inner optimizer: its schedule, its clipping, and the ranks that make it."""
