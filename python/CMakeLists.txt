@@ -27,6 +27,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 Python_add_library(moshpit_python MODULE WITH_SOABI ${sources})
 target_include_directories(moshpit_python PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(moshpit_python PRIVATE moshpit moshpit_web pybind11::headers)
+target_compile_definitions(moshpit_python PRIVATE MOSHPIT_VERSION="${PROJECT_VERSION}")
 moshpit_unity(moshpit_python)
 set(package ${CMAKE_CURRENT_BINARY_DIR}/moshpit)
 set_target_properties(moshpit_python PROPERTIES OUTPUT_NAME _moshpit LIBRARY_OUTPUT_DIRECTORY ${package}

@@ -181,6 +181,7 @@ void check_numpy() {
 
 PYBIND11_MODULE(_moshpit, module) {
   moshpit::check_numpy();
+  module.attr("__version__") = MOSHPIT_VERSION;
   moshpit::add_plan(module);
   moshpit::add_peer(module);
   moshpit::add_trainer(module);

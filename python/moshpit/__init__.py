@@ -11,7 +11,7 @@ from moshpit._base import installation, moved
 from moshpit._moshpit import (
     Checkpoint, LostPeer, MemberStatus, Peer, RoundReport, RunPlan, Snapshot, StepHandle,
     StepOutcome, StepReport, Trainer, load_newest_checkpoint, plan_for, save_checkpoint, steps_for)
-from moshpit._moshpit import ChunkReport, DownloadProgress
+from moshpit._moshpit import ChunkReport, DownloadProgress, __version__ as __version__
 from moshpit.trained_model import TrainedModel
 
 if TYPE_CHECKING:

@@ -14,6 +14,8 @@ Mode = Literal["moshpit-sgd", "collective", "outer"]
 Codec = Literal["fp32", "fp16", "bf16", "int8", "int4"]
 _Path = Union[str, PathLike[str]]
 
+__version__: str
+
 class RunPlan:
     mode: Mode
     grid: str
