@@ -23,6 +23,7 @@ include(cmake/floor.cmake)
 
 if(MOSHPIT_TESTS)
   enable_testing()
+  include(cmake/stages.cmake)
 endif()
 
 # The floors, from the ground up. A floor links only what stands to its left (ARCHITECTURE.md).

@@ -40,7 +40,7 @@ function(moshpit_belongs_to_floors target)
   add_dependencies(floors ${target})
   foreach(test ${ARGN})
     if(TEST ${test})
-      set_tests_properties(${test} PROPERTIES LABELS floors)
+      set_property(TEST ${test} APPEND PROPERTY LABELS floors)
     endif()
   endforeach()
 endfunction()
@@ -85,6 +85,10 @@ function(moshpit_floor name)
     if(NOT name MATCHES "^(base|loop|wire|codec)$")
       target_link_libraries(${name}_test PRIVATE moshpit_sim)
     endif()
+    # These spend a large part of their time allocating. Sanitizers have their own allocator.
+    if(name MATCHES "^(directory|match|reduce)$" AND NOT MOSHPIT_SANITIZE)
+      target_link_libraries(${name}_test PRIVATE $<TARGET_NAME_IF_EXISTS:mimalloc>)
+    endif()
     # Their tests drive whole peers and trainers.
     if(name MATCHES "^(checkpoint|transfer|peer)$")
       target_link_libraries(${name}_test PRIVATE moshpit_train)
@@ -92,15 +96,16 @@ function(moshpit_floor name)
   endif()
 endfunction()
 
-# moshpit_test(name SOURCES ... LINKS ...): one GoogleTest program, registered with ctest. All but those of the loop,
+# moshpit_test(name SOURCES ... LINKS ... [STAGE stage]): one GoogleTest program, registered with ctest. All but those of the loop,
 # the simulated world and swarms that say so run in one thread, where TSan has nothing to find.
 function(moshpit_test name)
-  cmake_parse_arguments(TEST "" "" "SOURCES;LINKS" ${ARGN})
+  cmake_parse_arguments(TEST "" "STAGE" "SOURCES;LINKS" STAGE core ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE ${TEST_LINKS} GTest::gtest_main)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})  # for test/support/
   moshpit_unity(${name})
-  # What they test is optimised in full; the tests themselves compile in half the time so.
+  # What they test is optimised in full; the tests themselves compile in half the time so. -O0 saves another
+  # fifth of that, but the checkers in them then run five times as long.
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
   moshpit_precompile(${name} base_test ${MOSHPIT_COMMON_HEADERS} <gtest/gtest.h>)
   set(selection)
@@ -112,8 +117,15 @@ function(moshpit_test name)
       return()
     endif()
   endif()
+  if(DEFINED MOSHPIT_LONG_CASES_${name} AND NOT MOSHPIT_SANITIZE)
+    set(selection --gtest_filter=-${MOSHPIT_LONG_CASES_${name}})
+    add_test(NAME ${name}_long COMMAND ${name} --gtest_brief=1 --gtest_filter=${MOSHPIT_LONG_CASES_${name}})
+    set_tests_properties(${name}_long PROPERTIES TIMEOUT 1200 COST 100 ENVIRONMENT MIMALLOC_LARGE_OS_PAGES=1)
+    moshpit_stage(sweeps TESTS ${name}_long TARGETS ${name})
+  endif()
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1 ${selection})
   set_tests_properties(${name} PROPERTIES TIMEOUT 600)
+  moshpit_stage(${TEST_STAGE} TESTS ${name} TARGETS ${name})
   # The longest begin first, so that no processor is idle at the end.
   if(name MATCHES "^(experiment|swarm|reduce|directory)_test$")
     set_tests_properties(${name} PROPERTIES COST 100)

@@ -15,6 +15,7 @@ moshpit_unity(moshpit_fuzzers)
 add_executable(fuzz_replay replay.cpp)
 target_link_libraries(fuzz_replay PRIVATE moshpit_fuzzers)
 add_test(NAME fuzz_replay COMMAND fuzz_replay ${CMAKE_CURRENT_SOURCE_DIR}/seeds)
+moshpit_stage(core TARGETS fuzz_replay)
 moshpit_belongs_to_floors(fuzz_replay fuzz_replay)
 
 if(MOSHPIT_SANITIZE MATCHES "fuzzer-no-link")

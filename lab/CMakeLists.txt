@@ -13,10 +13,11 @@ moshpit_vectorise(bench/known_sequence.cpp)
 moshpit_executable(moshpit_lab moshpit-lab main.cpp moshpit_lab_commands)
 add_dependencies(moshpit_lab moshpit_program)  # `experiment preemption` starts real peers
 if(MOSHPIT_TESTS)
-  moshpit_test(lab_test SOURCES ${bench_tests} ${tests} LINKS moshpit_lab_commands moshpit_without_torch)
+  moshpit_test(lab_test SOURCES ${bench_tests} ${tests} LINKS moshpit_lab_commands moshpit_without_torch STAGE lab)
   find_package(Python3 COMPONENTS Interpreter REQUIRED)
   add_test(NAME compare_figures COMMAND ${Python3_EXECUTABLE} -m compare.figures_test
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
+  moshpit_stage(lab TESTS compare_figures)
 endif()
 
 # Whom `moshpit bench all-reduce` compares with: programs of their own, so that moshpit never links them. Each is built if its library

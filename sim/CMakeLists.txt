@@ -30,7 +30,7 @@ target_link_libraries(moshpit_swarm PUBLIC moshpit_sim moshpit_train fmt::fmt)
 moshpit_precompile(moshpit_swarm moshpit_base)
 moshpit_unity(moshpit_swarm)
 # Whoever runs swarms allocates with mimalloc where it is installed (sim/swarm/memory.hpp); sanitizers have their own.
-find_package(mimalloc QUIET)
+find_package(mimalloc QUIET GLOBAL)
 if(mimalloc_FOUND AND NOT MOSHPIT_SANITIZE)
   target_link_libraries(moshpit_swarm PUBLIC mimalloc)
   target_compile_definitions(moshpit_swarm PRIVATE MOSHPIT_MIMALLOC)

@@ -33,16 +33,26 @@ add_test(NAME cli_reference COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/
                                     $<TARGET_FILE:moshpit_program>)
 
 # A test that hangs is to be named by a run that still ends in time.
-set(patience 400)
+set(patience 900)
 set(failpoint_seeds 3)
 if(MOSHPIT_SANITIZE)
-  set(patience 900)
+  set(patience 1200)
   set(failpoint_seeds 1)
 endif()
 
-# Scenarios: experiment, faults and judges, many seeds each. MOSHPIT_SEEDS is what one test run
-# takes of each file: a thousand with faults, of six files, take about a minute.
-set(MOSHPIT_SEEDS 60 CACHE STRING "Seeds of each scenario in a test run")
+# Scenarios: experiment, faults and judges, many seeds each. The stage `core` runs the first seeds
+# of each file, and `sweeps` the rest of MOSHPIT_SEEDS.
+set(MOSHPIT_SEEDS 60 CACHE STRING "Seeds of each scenario in a test run; at least 8")
+set(first_seeds 8)
+math(EXPR next_seed "${first_seeds} + 1")
+math(EXPR more_seeds "${MOSHPIT_SEEDS} - ${first_seeds}")
+function(moshpit_sweep name program)
+  if(more_seeds GREATER 0)
+    add_test(NAME sweep_${name} COMMAND ${program} ${ARGN})
+    set_tests_properties(sweep_${name} PROPERTIES TIMEOUT ${patience})
+    moshpit_stage(sweeps TESTS sweep_${name} TARGETS ${program})
+  endif()
+endfunction()
 find_package(CLI11 REQUIRED)
 add_executable(run_scenarios scenarios/run_scenarios.cpp)
 target_link_libraries(run_scenarios PRIVATE moshpit_swarm CLI11::CLI11)
@@ -50,17 +60,21 @@ add_executable(check_training scenarios/check_training.cpp)
 target_link_libraries(check_training PRIVATE moshpit_training_trials)
 # In one thread TSan has nothing to find.
 if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
-  math(EXPR training_seeds "${MOSHPIT_SEEDS} * 8")
+  math(EXPR training_seeds "${first_seeds} * 8")
   add_test(NAME training_checker COMMAND check_training 1 ${training_seeds})
   set_tests_properties(training_checker PROPERTIES TIMEOUT ${patience})
   moshpit_belongs_to_floors(check_training training_checker)
+  math(EXPR next_training_seed "${training_seeds} + 1")
+  math(EXPR more_training_seeds "${more_seeds} * 8")
+  moshpit_sweep(training check_training ${next_training_seed} ${more_training_seeds})
   add_test(NAME training_checker_on_a_grid COMMAND check_training 1 6 20)
   set_tests_properties(training_checker_on_a_grid PROPERTIES TIMEOUT ${patience})
 
   file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.toml)
   foreach(scenario ${scenarios})
     get_filename_component(name ${scenario} NAME_WE)
-    add_test(NAME scenario_${name} COMMAND run_scenarios --seeds ${MOSHPIT_SEEDS} ${scenario})
+    add_test(NAME scenario_${name} COMMAND run_scenarios --seeds ${first_seeds} ${scenario})
+    moshpit_sweep(${name} run_scenarios --first ${next_seed} --seeds ${more_seeds} ${scenario})
     set_tests_properties(scenario_${name} PROPERTIES TIMEOUT ${patience})
     moshpit_belongs_to_floors(run_scenarios scenario_${name})
   endforeach()
@@ -70,7 +84,7 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
     add_test(NAME scenario_traces
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/compare_compilers
                      $<TARGET_FILE:run_scenarios> $<TARGET_FILE:run_scenarios> 5)
-    set_tests_properties(scenario_traces PROPERTIES TIMEOUT ${patience})
+    set_tests_properties(scenario_traces PROPERTIES COST 100 TIMEOUT ${patience})
   endif()
 
   # A peer killed and frozen at every step of the protocol; any case without a strike fails.
@@ -91,8 +105,8 @@ if(NOT MOSHPIT_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set_tests_properties(swarm_of_1024 averaging_of_a_million PROPERTIES TIMEOUT ${patience})
 endif()
 
-# The program as a user meets it: real processes and sockets. They have the machine to themselves,
-# so that another compiler and the sanitizers run those in which it may make a difference.
+# The program as a user meets it: real processes and sockets. Another compiler and the sanitizers
+# run those in which they may make a difference.
 set(loopbacks program aliases simulate experiment bench all_reduce address training divergence page invite doctor)
 if(MOSHPIT_SANITIZE STREQUAL "thread")
   set(loopbacks training)
@@ -108,7 +122,7 @@ foreach(name ${loopbacks})
   endif()
   add_test(NAME ${test} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/loopback/${name}_test.py
            $<TARGET_FILE:moshpit_program>)
-  set_tests_properties(${test} PROPERTIES TIMEOUT ${patience} RUN_SERIAL TRUE)
+  set_tests_properties(${test} PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77 COST 200)
   list(APPEND loopback_tests ${test})
 endforeach()
 if(MOSHPIT_SANITIZE)
@@ -122,18 +136,17 @@ endif()
 if(NOT MOSHPIT_SANITIZE)
   add_test(NAME nat_helper COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/helper_test.py
            $<TARGET_FILE:moshpit_program>)
-  set_tests_properties(nat_helper PROPERTIES TIMEOUT ${patience} RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+  set_tests_properties(nat_helper PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77)
   add_test(NAME nat_reachability COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/reachability_test.py
            $<TARGET_FILE:moshpit_program>)
-  set_tests_properties(nat_reachability PROPERTIES TIMEOUT ${patience} RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+  set_tests_properties(nat_reachability PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77)
 endif()
 
 if(TARGET moshpit_program_torch)
   add_test(NAME loopback_torch COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/loopback/torch_test.py
            $<TARGET_FILE:moshpit_program>)
   # Several processes share the machine.
-  set_tests_properties(loopback_torch PROPERTIES TIMEOUT 1200 RUN_SERIAL TRUE LABELS torch
-                       ENVIRONMENT "OMP_NUM_THREADS=1")
+  set_tests_properties(loopback_torch PROPERTIES TIMEOUT 1200 ENVIRONMENT "OMP_NUM_THREADS=1")
 endif()
 
 # The library in somebody else's project.
@@ -146,3 +159,16 @@ endif()
 
 # Snippets in the documentation are the examples that are compiled and run.
 add_test(NAME snippets COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/snippets.py)
+add_test(NAME count_results COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/count_results_test.py)
+
+moshpit_stage(core TARGETS moshpit_program run_scenarios check_training)
+moshpit_stage(style TESTS tidy tidy_planted lint_planted snippets TARGETS moshpit_wire standalone)
+moshpit_stage(sweeps TESTS scenario_traces training_checker_on_a_grid)
+moshpit_stage(processes TARGETS moshpit_lab
+              TESTS loopback loopback_aliases loopback_address loopback_divergence loopback_page loopback_invite
+                    loopback_doctor nat_helper nat_reachability embedding missing_packages cli_reference)
+moshpit_stage(lab TARGETS moshpit_lab wide_area_router
+              TESTS failpoints swarm_of_1024 averaging_of_a_million loopback_simulate loopback_bench loopback_all_reduce)
+moshpit_stage(experiments TARGETS moshpit_lab TESTS loopback_experiment)
+moshpit_stage(pytorch TARGETS moshpit_program)
+moshpit_stage(libtorch TARGETS programs TESTS loopback_torch)

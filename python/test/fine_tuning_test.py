@@ -17,14 +17,22 @@ import transformers
 for kind in transformers.AutoTokenizer, transformers.AutoModelForCausalLM:
     kind.from_pretrained("distilbert/distilgpt2")
 """
-DOWNLOAD_TAKES = 120
+# The run waits for its second peer, however long that takes to start.
+WITH_TWO_PEERS = """
+import functools, moshpit, runpy, sys
+moshpit.plan_for = functools.partial(moshpit.plan_for, min_peers=2)
+sys.argv.pop(0)
+runpy.run_path(sys.argv[0], run_name="__main__")
+"""
+DOWNLOAD_TAKES = 300
 PATIENCE = 300
 SKIPPED = 77
 
 
 def fine_tune(folder, *options):
     folder.mkdir()
-    command = [sys.executable, ROOT / "examples" / "05_fine_tune.py", ROOT / "README.md", *options]
+    command = [sys.executable, "-c", WITH_TWO_PEERS, ROOT / "examples" / "05_fine_tune.py",
+               ROOT / "README.md", *options]
     offline = {**os.environ, "HF_HUB_OFFLINE": "1"}  # what it needs is here by now
     return subprocess.Popen(command, cwd=folder, env=offline, stdout=subprocess.PIPE, text=True)
 
@@ -37,7 +45,7 @@ def main():
         return SKIPPED
     with tempfile.TemporaryDirectory() as folder:
         folders = [pathlib.Path(folder, name) for name in ("first", "second")]
-        first = fine_tune(folders[0], "--minutes", "1")
+        first = fine_tune(folders[0], "--minutes", "0.4")
         second = fine_tune(folders[1], "--join", first.stdout.readline().strip())
         outputs = [process.communicate(timeout=PATIENCE)[0] for process in (first, second)]
         print(*outputs)

@@ -19,9 +19,8 @@ Error not_an_address(std::string_view text, std::string_view fix) {
 template <class Number>
 std::optional<Number> decimal(std::string_view digits) {
   Number number = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [stop, error] = std::from_chars(digits.data(), end, number);
-  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+  const auto [stop, error] = std::from_chars(digits.begin(), digits.end(), number);
+  return error == std::errc() && stop == digits.end() ? std::optional(number) : std::nullopt;
 }
 
 bool has_only(std::string_view text, std::string_view characters) {

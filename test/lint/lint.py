@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """Runs clang-tidy, ruff and mypy on every file that is not listed in exempt.txt.
 
-mypy skips tests. A linter that is not installed fails the run. With paths as arguments, only
-those files are checked.
+mypy skips tests. A linter that is not installed fails the run, and so does a file that clang-tidy
+cannot compile. With paths as arguments, only those files are checked.
 
-Most of clang-tidy's checks spend their time in the system headers, so they run once for all files
-of a folder. The checks that look only at the main file run on each file alone.
+Most of clang-tidy's time goes into parsing system headers, so it runs once for all files of a
+folder. The checks that look only at the main file run on each file alone. The static analyzer is
+one of them, and takes so long that it runs only with --analyzer.
 """
 
+import argparse
 import os
 import re
 import shutil
@@ -23,13 +25,17 @@ from typing import Callable
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = ROOT / "build" / "linters" / "bin"
 PYTORCH = ROOT / "build" / "pytorch" / "bin" / "python3"
+CLANG_TIDY = "clang-tidy-22"  # 14 also checks the system headers, which takes three times as long
+# clang cannot compile the headers of Debian's LibTorch 1.13 as C++20, so it gets current ones.
+TORCH_HEADERS = ["pytorch/lib/*/site-packages/torch/include",
+                 "pytorch/lib/*/site-packages/torch/include/torch/csrc/api/include"]
+PYBIND11_HEADERS = ["python/lib/*/site-packages/pybind11/include"]
 
 # The build compiles whole folders as one unit, so its compile commands name no single file.
 COMPILER_FLAGS = [
     "-xc++", "-std=c++20", "-ferror-limit=0", "-Wno-pragma-once-outside-header",
     '-DMOSHPIT_VERSION="0"', "-I.", "-Isrc", "-Iinclude", "-isystem", "build/release",
     "-isystem", "/usr/include/eigen3",
-    "-isystem", "/usr/include/torch/csrc/api/include",
     "-isystem", sysconfig.get_path("include"),
 ]
 
@@ -40,13 +46,6 @@ USING_CHECK = "misc-unused-using-decls"
 # Each assertion doubles the paths through a test, so the analyzer uses up any budget there. Its
 # default of 225,000 steps for each function takes four times as long as this one.
 TEST_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000"]
-
-# The analyzer needs seconds to parse these for each file. From so many files on, it saves time to
-# precompile them.
-COMMON_HEADERS = ["algorithm", "chrono", "coroutine", "deque", "filesystem", "functional", "map",
-                  "memory", "optional", "set", "span", "string", "variant", "vector",
-                  "fmt/format.h", "gtest/gtest.h"]
-WORTH_PRECOMPILING = 6
 
 
 def new_files() -> list[str]:
@@ -80,11 +79,16 @@ def needs_libtorch(path: str) -> bool:
     return "torch" in Path(path).parts[:-1]
 
 
+def include_flags(path: str) -> list[str]:
+    patterns = TORCH_HEADERS if needs_libtorch(path) else PYBIND11_HEADERS
+    return [f"-isystem{folder}" for one in patterns for folder in (ROOT / "build").glob(one)]
+
+
 def unit_of(name: str) -> tuple[str, ...]:
     """Files with the same result are one translation unit. Sources are grouped as in the build."""
     path = Path(name)
     if needs_libtorch(name):
-        return ("LibTorch",)  # its headers take clang minutes
+        return ("LibTorch",)  # its headers take clang long to parse
     if path.suffix == ".hpp":
         return (path.parts[0], "headers")
     if re.search(r"^int main\(", (ROOT / path).read_text(), re.MULTILINE):
@@ -104,7 +108,7 @@ def units_of(paths: list[str]) -> list[list[str]]:
 def clang_tidy(path: str, files: list[str], checks: list[str], flags: list[str]) -> tuple[int, str]:
     """`checks` amends the list in .clang-tidy. Findings are reported in all of `files`."""
     header_filter = "|".join(f"(^|/){re.escape(name)}$" for name in files)
-    return run([tool("clang-tidy-14"), "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
+    return run([tool(CLANG_TIDY), "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
                 f"--checks={','.join(checks)}", f"--header-filter={header_filter}", path, "--",
                 *COMPILER_FLAGS, *flags])
 
@@ -113,12 +117,10 @@ def unit_passes(unit: list[str], files: list[str]) -> bool:
     with tempfile.NamedTemporaryFile("w", suffix=".cpp") as main_file:
         main_file.writelines(f'#include "{path}"  // NOLINT\n' for path in unit)
         main_file.flush()
-        status, output = clang_tidy(main_file.name, files, [f"-{ANALYZER}*"], [])
+        status, output = clang_tidy(main_file.name, files, [f"-{ANALYZER}*"],
+                                    include_flags(unit[0]))
     findings = re.findall(r"^(.*: error: .*)\[([\w.,-]+)\]$", output, re.MULTILINE)
     errors = [text for text, check in findings if check == COMPILER_ERROR]
-    # clang cannot compile LibTorch's headers as C++20, so compiler errors do not count there.
-    if needs_libtorch(unit[0]):
-        return report(0 if status == 1 and 0 < len(errors) == len(findings) else status, output)
     if not errors or len(unit) == 1:
         return report(status, output)
     print(f"Checking {len(unit)} files one by one, because together: {errors[0]}", flush=True)
@@ -126,37 +128,31 @@ def unit_passes(unit: list[str], files: list[str]) -> bool:
     return all(results)
 
 
-def file_passes(path: str, files: list[str], checks: list[str], flags: list[str]) -> bool:
-    if not re.search(r"\busing (?!namespace )[^=;]+;", (ROOT / path).read_text()):
-        checks = [check for check in checks if check != USING_CHECK]  # saves a walk of all headers
+def file_passes(path: str, files: list[str], checks: list[str]) -> bool:
     budget = TEST_BUDGET if is_test(path) else []
-    return report(*clang_tidy(path, files, ["-*", *checks], [*flags, *budget]))
+    return report(*clang_tidy(path, files, ["-*", *checks], [*include_flags(path), *budget]))
 
 
-def main_file_checks() -> list[str]:
-    _, listing = run([tool("clang-tidy-14"), "--list-checks"])
-    return [name for name in listing.split() if name.startswith((ANALYZER, USING_CHECK))]
+def has_using_declaration(path: str) -> bool:
+    return bool(re.search(r"\busing (?!namespace )[\w:, ]+;", (ROOT / path).read_text()))
 
 
-def precompile(folder: str) -> list[str]:
-    """Returns the flags that load the common headers."""
-    header = Path(folder, "common.hpp")
-    header.write_text("".join(f"#include <{name}>\n" for name in COMMON_HEADERS))
-    subprocess.run([tool("clang++-14"), *COMPILER_FLAGS, "-xc++-header", header,
-                    "-fpch-instantiate-templates", "-o", f"{header}.pch"], cwd=ROOT, check=True)
-    return ["-include-pch", f"{header}.pch"]
+def main_file_checks(with_analyzer: bool) -> list[str]:
+    _, listing = run([tool(CLANG_TIDY), "--list-checks"])
+    wanted = (ANALYZER, USING_CHECK) if with_analyzer else USING_CHECK
+    return [name for name in listing.split() if name.startswith(wanted)]
 
 
-def clang_tidy_jobs(paths: list[str], folder: str) -> list[Callable[[], bool]]:
+def clang_tidy_jobs(paths: list[str], with_analyzer: bool) -> list[Callable[[], bool]]:
     """A header is checked as part of the sources that include it, or else like a source."""
     files = [path for path in paths if path.endswith((".cpp", ".hpp"))]
     text = "".join((ROOT / path).read_text() for path in files if path.endswith(".cpp"))
     chosen = [path for path in files if f'"{re.sub("^(src|include)/", "", path)}"' not in text]
-    alone = [path for path in chosen if not needs_libtorch(path)]
-    checks = main_file_checks()
-    flags = precompile(folder) if len(alone) >= WORTH_PRECOMPILING else []
+    alone = [path for path in chosen
+             if not needs_libtorch(path) and (with_analyzer or has_using_declaration(path))]
+    checks = main_file_checks(with_analyzer)
     return [*(partial(unit_passes, unit, files) for unit in units_of(chosen)),
-            *(partial(file_passes, path, files, checks, flags) for path in alone)]
+            *(partial(file_passes, path, files, checks) for path in alone)]
 
 
 def python_commands(paths: list[str]) -> list[list[str]]:
@@ -187,10 +183,14 @@ def passes(command: list[str]) -> bool:
 
 
 def main() -> int:
-    paths = sys.argv[1:] or new_files()
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--analyzer", action="store_true", help="also run the static analyzer")
+    parser.add_argument("paths", nargs="*")
+    options = parser.parse_args()
+    paths = options.paths or new_files()
     jobs: list[Callable[[], bool]] = [partial(passes, one) for one in python_commands(paths)]
-    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
-        results = list(pool.map(lambda job: job(), jobs + clang_tidy_jobs(paths, folder)))
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        results = list(pool.map(lambda job: job(), jobs + clang_tidy_jobs(paths, options.analyzer)))
     print(f"{len(results)} linter runs, {results.count(False)} with findings")
     return 0 if all(results) else 1
 

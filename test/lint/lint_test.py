@@ -13,12 +13,13 @@ from unittest import mock
 import lint
 
 
-def run_on_all(files):
+def run_on_all(files, *options):
     with tempfile.TemporaryDirectory() as folder:
         for name, text in files.items():
+            Path(folder, name).parent.mkdir(exist_ok=True)
             Path(folder, name).write_text(text)
         paths = [Path(folder, name) for name in files]
-        command = [sys.executable, lint.__file__, *paths]
+        command = [sys.executable, lint.__file__, *options, *paths]
         return subprocess.run(command, capture_output=True, text=True)
 
 
@@ -36,6 +37,13 @@ class Lint(unittest.TestCase):
         for name in ("new.cpp", "new.hpp"):
             self.assert_finds("readability-identifier-naming", name, "int BadName();\n")
 
+    def test_a_file_that_does_not_compile_is_not_clean(self):
+        for name in ("new.cpp", "torch/new.cpp"):
+            self.assert_finds("clang-diagnostic-error", name, '#include "missing.hpp"\n')
+
+    def test_an_unused_using_declaration_is_found_without_the_analyzer(self):
+        self.assert_finds(lint.USING_CHECK, "new.cpp", "namespace n { int f(); }\nusing n::f;\n")
+
     def test_ruff_checks_tests_too(self):
         self.assert_finds("F401", "new_test.py", "import os\n")
 
@@ -46,8 +54,8 @@ class Lint(unittest.TestCase):
 
     def test_a_missing_linter_is_a_failure(self):
         with mock.patch.dict(os.environ, PATH=""), self.assertRaises(SystemExit) as stopped:
-            lint.clang_tidy_jobs([], "")
-        self.assertIn("clang-tidy-14 is not installed", str(stopped.exception))
+            lint.clang_tidy_jobs([], False)
+        self.assertIn("clang-tidy-22 is not installed", str(stopped.exception))
 
     def test_released_files_are_exempt_after_a_move(self):
         self.assertIn("test/lint/lint.py", lint.new_files())
@@ -56,7 +64,7 @@ class Lint(unittest.TestCase):
 
 class Units(unittest.TestCase):
     def assert_findings(self, files, findings, runs):
-        result = run_on_all(files)
+        result = run_on_all(files, "--analyzer")
         found = re.findall(r"(?m)^\S*/(\w+\.[ch]pp:\d+):\d+: error: .*\[([\w.-]+)", result.stdout)
         self.assertEqual(dict(found), findings, result.stdout)
         self.assertIn(f"{runs} linter runs", result.stdout)

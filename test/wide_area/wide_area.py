@@ -143,7 +143,7 @@ def problem_with(options, programs):
         return "--up, --down, --slow, --steps and --hidden must be above 0."
     for name in ("moshpit", "wide_area_router"):
         if not (programs / name).exists():
-            return "%s is missing. Run script/setup and script/test." % (programs / name)
+            return "%s is missing. Run script/test --lab." % (programs / name)
     return None
 
 
