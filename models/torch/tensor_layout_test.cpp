@@ -157,13 +157,39 @@ TEST(TensorLayout, ThatOfTheSecondReleaseHasNoFlags) {
   torch::optim::SGD sgd(module.parameters(), 0.1);
   auto vectors = ModuleVectors::of(module, &sgd).value();
   const std::string stored = "parameter a [2]\naveraged running_mean [1]\nbuffer scale [2] Float";
-  EXPECT_EQ(vectors.trained().layout, stored + "\nchanged - [1]");
+  EXPECT_EQ(vectors.trained().layout, stored + "\nchanged scale []");
   const TrainedModel model = vectors.trained().arranged_as(stored).value();
   EXPECT_EQ(model.statistics.size(), 1U);
   ASSERT_EQ(model.attachments.size(), 3U);
   std::ranges::copy(std::vector<float>{1, 2, 3}, model.attachments.begin());
   model.store(model.attachments);
   EXPECT_EQ(values_in(scale), (std::vector<float>{2, 3}));
+}
+
+TEST(TensorLayout, AJoinerTracksTheRunsBuffersAndKeepsItsInfinities) {
+  constexpr float infinity = std::numeric_limits<float>::infinity();
+  Named theirs({"a"});
+  Named ours({"a"});
+  theirs.register_buffer("mask", torch::zeros({2}));
+  const Tensor mask = ours.register_buffer("mask", torch::full({2}, infinity));
+  torch::optim::Adam adam(ours.parameters());
+  auto vectors = ModuleVectors::of(ours, &adam).value();
+  const TrainedModel model = vectors.trained().arranged_as(layout_with_adam(theirs)).value();
+  using Floats = std::vector<float>;
+  const auto sent = [&] {
+    model.fetch(model.statistics);
+    return Floats(model.statistics.begin(), model.statistics.end());
+  };
+  mask.fill_(7);
+  EXPECT_EQ(sent(), (Floats{7, 7, 1}));
+  std::ranges::fill(model.attachments, 3);
+  model.store(model.attachments);
+  EXPECT_EQ(sent(), (Floats{3, 3, 0})) << "the run's values are no change";
+  mask[0] = -infinity;
+  EXPECT_EQ(sent(), (Floats{3, 3, 1}));
+  model.statistics[1] = 5;
+  model.store(model.statistics);
+  EXPECT_EQ(values_in(mask), (Floats{-infinity, 5}));
 }
 
 TEST(TensorLayout, TheProgramsModelsKeepTheirOwnMomentumInEveryLayout) {

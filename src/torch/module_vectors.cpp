@@ -80,7 +80,7 @@ struct ModuleVectors::Contents {
   bool fit_to_codec(Codec codec) {
     tracked.keep_local(codec == Codec::int8);
     TensorLayout in_effect = layout;
-    in_effect.tracks_buffers = layout.tracks_buffers && codec != Codec::int8;
+    if (codec == Codec::int8) in_effect.tracked.clear();
     fixed = FixedTensors(tensors, in_effect);
     return statistics == 0;
   }

@@ -16,8 +16,6 @@ using Lines = std::vector<std::string>;
 // Lines of frozen parameters only order them for their fingerprint. They may differ, because a run
 // may let its peers hold them in other forms (RunPlan::frozen).
 constexpr const char* frozen_kind = "frozen";
-// The last line of a layout with tracked buffers stands for their flags.
-constexpr const char* flags_key = "changed -";
 
 const char* kind_of(TensorRole role) {
   switch (role) {
@@ -45,6 +43,12 @@ std::string line_of(const ModuleTensor& listed) {
   return line;
 }
 
+std::string flag_line_of(const ModuleTensor& listed) {
+  std::string line = fmt::format("changed {} []", listed.name);
+  std::ranges::replace(line, '\n', ' ');
+  return line;
+}
+
 // The line without its shape and dtype.
 std::string key_of(const std::string& line) { return line.substr(0, line.rfind(" [")); }
 
@@ -59,9 +63,9 @@ Lines lines_in_order(const std::vector<ModuleTensor>& tensors, const TensorLayou
   Lines lines;
   lines.reserve(tensors.size());
   for (const std::size_t index : layout.order) lines.push_back(line_of(tensors[index]));
-  const auto flags = std::ranges::count_if(
-      tensors, [&](const ModuleTensor& listed) { return layout.is_tracked(listed); });
-  if (flags > 0) lines.push_back(fmt::format("{} [{}]", flags_key, flags));
+  for (const std::size_t index : layout.order) {
+    if (layout.is_tracked(tensors[index])) lines.push_back(flag_line_of(tensors[index]));
+  }
   return lines;
 }
 
@@ -130,7 +134,8 @@ bool TensorLayout::is_statistic(const ModuleTensor& listed) const {
 }
 
 bool TensorLayout::is_tracked(const ModuleTensor& listed) const {
-  return tracks_buffers && listed.role == TensorRole::buffer && listed.values.defined();
+  return listed.role == TensorRole::buffer && listed.dtype == torch::kFloat32 &&
+         tracked.contains(listed.name);
 }
 
 bool TensorLayout::is_compared(const ModuleTensor& listed) const {
@@ -138,14 +143,24 @@ bool TensorLayout::is_compared(const ModuleTensor& listed) const {
 }
 
 std::string own_layout(const std::vector<ModuleTensor>& tensors) {
-  TensorLayout layout{"any text", {}, true};
+  TensorLayout layout{"any text", {}};
+  for (const ModuleTensor& listed : tensors) {
+    if (listed.role == TensorRole::buffer && listed.values.defined()) {
+      layout.tracked.insert(listed.name);
+    }
+  }
   sort_tensors(tensors, {}, layout);
   return fmt::format("{}", fmt::join(lines_in_order(tensors, layout), "\n"));
 }
 
 Result<TensorLayout> match_layout(const std::vector<ModuleTensor>& tensors, std::string text) {
   const Lines wanted = split_lines(text);
-  TensorLayout layout{std::move(text), {}, has_key_of(wanted, flags_key)};
+  TensorLayout layout{std::move(text), {}};
+  // The run decides, because this module's buffers need not be finite before it has joined.
+  const std::set<std::string> lines(wanted.begin(), wanted.end());
+  for (const ModuleTensor& listed : tensors) {
+    if (lines.contains(flag_line_of(listed))) layout.tracked.insert(listed.name);
+  }
   sort_tensors(tensors, wanted, layout);
   if (layout.text.empty()) return layout;
   const std::string difference = first_difference(lines_in_order(tensors, layout), wanted);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,8 @@ namespace moshpit {
 struct TensorLayout {
   std::string text;                // empty for the layout of release 0.1.0
   std::vector<std::size_t> order;  // indices of all listed tensors
-  bool tracks_buffers = false;     // not in the layouts of releases 0.1.0 and 0.2.0
+  // Names of buffers. The layouts of releases 0.1.0 and 0.2.0 have none.
+  std::set<std::string> tracked = {};
 
   // Whether the tensor is always averaged, in TrainedModel::statistics.
   bool is_statistic(const ModuleTensor& listed) const;

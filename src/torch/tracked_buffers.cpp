@@ -23,7 +23,10 @@ void TrackedBuffers::arrange(const std::vector<ModuleTensor>& tensors, const Ten
 }
 
 void TrackedBuffers::note_first_values() {
-  for (Buffer& buffer : buffers_) buffer.first = buffer.own.detach().cpu().clone();
+  for (Buffer& buffer : buffers_) {
+    buffer.first = buffer.own.detach().cpu().clone();
+    buffer.has_changed = false;
+  }
 }
 
 void TrackedBuffers::fetch(std::span<const float> averaged) {
@@ -35,6 +38,10 @@ void TrackedBuffers::fetch(std::span<const float> averaged) {
     buffer.sent.copy_(buffer.own.detach());
     buffer.has_changed = buffer.has_changed || !buffer.sent.equal(buffer.first);
     flags()[i] = buffer.has_changed ? 1 : 0;
+    if (!buffer.sent.isinf().any().item<bool>()) continue;
+    // Infinities, as in a mask, have no mean and stay with their peer. The Trainer repairs NaN.
+    buffer.sent.copy_(
+        torch::where(buffer.sent.isinf(), buffer.first.nan_to_num(0, 0, 0), buffer.sent));
   }
 }
 
@@ -44,7 +51,9 @@ void TrackedBuffers::store(std::span<float> averaged) {
   for (std::size_t i = 0; i < buffers_.size(); ++i) {
     Buffer& buffer = buffers_[i];
     buffer.has_changed = buffer.has_changed || flags()[i] > 0;
-    if (buffer.has_changed) buffer.own.data().copy_(buffer.sent);
+    if (!buffer.has_changed) continue;
+    const torch::Tensor own = buffer.own.data();
+    own.copy_(torch::where(own.isinf(), own, buffer.sent.to(own.device())));
   }
 }
 
