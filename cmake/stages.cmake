@@ -31,6 +31,8 @@ function(moshpit_package_test name stage script)
     set(python ${PROJECT_SOURCE_DIR}/build/pytorch/bin/python3)
   elseif(stage STREQUAL "libtorch")
     set(python /usr/bin/python3)
+  elseif(EXISTS ${PROJECT_SOURCE_DIR}/build/python/bin/python3)
+    set(python ${PROJECT_SOURCE_DIR}/build/python/bin/python3)
   endif()
   add_test(NAME ${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
   # Tests run side by side, where OpenMP's threads would only spin.
