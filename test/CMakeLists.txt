@@ -136,10 +136,10 @@ endif()
 if(NOT MOSHPIT_SANITIZE)
   add_test(NAME nat_helper COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/helper_test.py
            $<TARGET_FILE:moshpit_program>)
-  set_tests_properties(nat_helper PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77)
+  set_tests_properties(nat_helper PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77 COST 250)
   add_test(NAME nat_reachability COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/reachability_test.py
            $<TARGET_FILE:moshpit_program>)
-  set_tests_properties(nat_reachability PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77)
+  set_tests_properties(nat_reachability PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77 COST 250)
 endif()
 
 if(TARGET moshpit_program_torch)

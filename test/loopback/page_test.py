@@ -18,7 +18,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from program_test import PATIENCE, LightTest, events, run
+from program_test import EXIT_TIMEOUT, PATIENCE, LightTest, events, run
 from shared_machine import POLL_INTERVAL
 
 FOREVER = ("--hidden", "4", "--steps", "1000000000")
@@ -83,7 +83,7 @@ class Page(LightTest):
         self.see(url, "a peer at work", lambda seen: seen["moments"] and
                  seen["members"][0]["local_steps_per_second"] > 0)
         watcher.process.send_signal(signal.SIGTERM)
-        self.assertEqual(watcher.process.wait(PATIENCE), 130)
+        self.assertEqual(watcher.process.wait(EXIT_TIMEOUT), 130)
         self.first.next("progress")
 
     def test_whoever_watches_hears_that_nobody_is_left(self):

@@ -25,6 +25,7 @@ from shared_machine import HANG_TIMEOUT, reserved_port, wait_until
 
 MOSHPIT = sys.argv.pop(1) if len(sys.argv) > 1 else "moshpit"
 PATIENCE = HANG_TIMEOUT
+EXIT_TIMEOUT = 20  # an exit on a signal takes no work, so load hardly delays it
 # Of the demo whose peers are killed.
 DEMO_STEPS = os.environ.get("DEMO_STEPS", "16000")
 
@@ -349,7 +350,7 @@ class Manners(ProgramTest):
         member = self.member("run", "--hidden", "4", "--steps", "1000000000")
         member.next("progress")
         member.process.send_signal(signal.SIGINT)
-        member.process.wait(timeout=PATIENCE)
+        member.process.wait(timeout=EXIT_TIMEOUT)
         self.assertEqual(member.process.returncode, 130)
 
     def test_interrupt_does_not_wait_for_a_blocked_main_thread(self):
@@ -359,7 +360,7 @@ class Manners(ProgramTest):
             member = self.member("join", "--invite-file", pipe)
             with open(pipe, "wb"):
                 member.process.send_signal(signal.SIGINT)
-                self.assertEqual(member.process.wait(PATIENCE), 130)
+                self.assertEqual(member.process.wait(EXIT_TIMEOUT), 130)
 
     @unittest.skipIf("SLOW_MACHINE" in os.environ, "all its batches are long")
     def test_small_batches_leave_time_to_others_too(self):
