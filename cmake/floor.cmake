@@ -104,8 +104,8 @@ function(moshpit_test name)
   target_link_libraries(${name} PRIVATE ${TEST_LINKS} GTest::gtest_main)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})  # for test/support/
   moshpit_unity(${name})
-  # What they test is optimised in full; the tests themselves compile in half the time so. -O0 saves another
-  # fifth of that, but the checkers in them then run five times as long.
+  # What they test is optimised in full; the tests themselves compile in half the time so. With -O0, the checkers
+  # in them lose more time than the compiler saves.
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
   moshpit_precompile(${name} base_test ${MOSHPIT_COMMON_HEADERS} <gtest/gtest.h>)
   set(selection)

@@ -66,8 +66,8 @@ struct TrainedModel {
   // Whether a callback has failed during the Trainer's current call, so that the spans may not hold
   // the model's values. The Trainer then neither averages, offers nor saves them.
   std::function<bool()> has_failed = [] { return false; };
-  // Tells the model the codec of the run's state, after arranged_as. The result replaces a
-  // guards_statistics of false. Optional.
+  // Tells the model the codec of the run's state, after arranged_as. Returning true has the same
+  // effect as setting guards_statistics. Optional.
   std::function<bool(Codec codec)> fit_to_codec = {};
 };
 
