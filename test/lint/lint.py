@@ -25,7 +25,7 @@ from typing import Callable
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = ROOT / "build" / "linters" / "bin"
 PYTORCH = ROOT / "build" / "pytorch" / "bin" / "python3"
-CLANG_TIDY = "clang-tidy-22"  # 14 also checks the system headers, which takes three times as long
+CLANG_TIDY = "clang-tidy-22"  # 14 also checks the system headers, which is much slower
 # clang cannot compile the headers of Debian's LibTorch 1.13 as C++20, so it gets current ones.
 TORCH_HEADERS = ["pytorch/lib/*/site-packages/torch/include",
                  "pytorch/lib/*/site-packages/torch/include/torch/csrc/api/include"]
