@@ -92,7 +92,8 @@ struct Words<TrainingMode> {
 };
 template <>
 struct Words<Codec> {
-  static constexpr std::array<std::string_view, 5> names = {"fp32", "fp16", "bf16", "int8", "int4"};
+  static constexpr std::array<std::string_view, 7> names = {"fp32", "fp16", "bf16", "int8",
+                                                            "int4", "int2", "int1"};
 };
 template <>
 struct Words<MergeRule> {

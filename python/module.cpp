@@ -154,7 +154,7 @@ Every field below is also a keyword argument. Durations are in seconds.)")
                      "The largest averaging weight that a peer accepts.")
       .def_readwrite("codec", &RunPlan::codec,
                      "The compression of the values that are sent: \"fp32\", \"fp16\", \"bf16\", "
-                     "\"int8\" or \"int4\".")
+                     "\"int8\", \"int4\", \"int2\" or \"int1\".")
       .def_readwrite("state_codec", &RunPlan::state_codec,
                      "The compression of the state in collective and outer mode.")
       .def_readwrite("largest_group", &RunPlan::largest_group,

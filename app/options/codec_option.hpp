@@ -8,7 +8,9 @@
 namespace moshpit {
 
 // Of a word, or of each of several.
-inline CLI::IsMember is_codec() { return CLI::IsMember({"fp32", "fp16", "bf16", "int8", "int4"}); }
+inline CLI::IsMember is_codec() {
+  return CLI::IsMember({"fp32", "fp16", "bf16", "int8", "int4", "int2", "int1"});
+}
 
 inline void declare_codec(CLI::App& command, Codec& codec) {
   command

@@ -24,9 +24,15 @@ enum class Codec : std::uint8_t {
   // block. A block of values that are all below 2^-123 may become zeros. It suits gradients and
   // parameter changes, and is too coarse for the parameters themselves.
   int4 = 4,
+  // 34 bytes for each block of 128 values, or 2.125 bits a value: the largest |x| of the block. The
+  // error of a block has a smaller norm than the block, so error feedback sends it later. A block
+  // of values that are all below 2^-118 may become zeros. For gradients and parameter changes only.
+  int2 = 5,
+  // 18 bytes for each block of 128 values, or 1.125 bits a value. Otherwise like int2.
+  int1 = 6,
 };
 
-// "fp32", "fp16", "bf16", "int8" or "int4", as on the command line.
+// "fp32", "fp16", "bf16", "int8", "int4", "int2" or "int1", as on the command line.
 std::string_view name_of(Codec codec);
 
 // Nothing if no codec has this name.

@@ -16,6 +16,7 @@
 #include "app/system/interrupt.hpp"
 #include "app/system/member_processes.hpp"
 #include "app/system/output.hpp"
+#include "base/codec_traits.hpp"
 #include "codec/codec.hpp"
 #include "lab/bench/contender.hpp"
 #include "lab/bench/contest_tally.hpp"
@@ -226,7 +227,7 @@ class BenchAllReduce {
     if (codec == Codec::fp32 || fp32 == entries_.end()) return;
     Verdict{fmt::format("times as fast with {} as with fp32", name_of(codec)),
             fp32->median() / moshpit.median(), Verdict::Bound::at_least,
-            codec == Codec::int8 || codec == Codec::int4 ? 2.2 : 1.5}
+            has_scales(codec) ? 2.2 : 1.5}
         .tell(output_);
   }
 
@@ -339,8 +340,9 @@ void declare_bench_all_reduce(CLI::App& bench, int& exit_code) {
       ->delimiter(',')
       ->check(CLI::IsMember({"gloo", "mpi", "plaintext"}));
   command
-      ->add_option("--codec", options->codecs,
-                   "Comma-separated wire formats to measure: fp32, fp16, bf16, int8, int4")
+      ->add_option(
+          "--codec", options->codecs,
+          "Comma-separated wire formats to measure: fp32, fp16, bf16, int8, int4, int2, int1")
       ->capture_default_str()
       ->delimiter(',')
       ->check(is_codec());

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "app/system/output.hpp"
+#include "base/codec_traits.hpp"
 #include "base/random.hpp"
 #include "codec/codec.hpp"
 #include "lab/bench/match_log.hpp"
@@ -118,7 +119,7 @@ class BenchCodec {
     for (const Operation& operation : operations) heading += fmt::format("{:>16}", operation.name);
     output_.say(heading + "   error/bound");
     bool good = true;
-    for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
+    for (const Codec codec : all_codecs) {
       if (!measure(codec)) good = false;
     }
     return good ? 0 : 1;

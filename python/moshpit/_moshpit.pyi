@@ -11,7 +11,7 @@ from typing_extensions import Unpack
 from moshpit.trained_model import TrainedModel
 
 Mode = Literal["moshpit-sgd", "collective", "outer"]
-Codec = Literal["fp32", "fp16", "bf16", "int8", "int4"]
+Codec = Literal["fp32", "fp16", "bf16", "int8", "int4", "int2", "int1"]
 _Path = Union[str, PathLike[str]]
 
 __version__: str

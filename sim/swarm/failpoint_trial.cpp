@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/codec_traits.hpp"
+
 namespace moshpit::sim {
 namespace {
 
@@ -104,7 +106,7 @@ Scenario FailpointTrial::scenario_of(Shape shape) const {
   scenario.network.latency_max = 10ms;
   scenario.network.bytes_per_second = 1e6;
   scenario.elements = shape == Shape::few_chunks ? few : many * scenario.grid.side();
-  scenario.codecs = {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4};
+  scenario.codecs.assign(all_codecs.begin(), all_codecs.end());
   if (shape != Shape::donors) return scenario;
   scenario.peers = 3;                 // and the newcomer fills the grid
   scenario.grid = *Grid::parse("4");  // all settle the same, so that all are donors of it

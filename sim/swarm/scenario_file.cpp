@@ -97,8 +97,8 @@ class Section {
     for (std::size_t i = 0; array && i < array->size(); ++i) {
       const auto codec = codec_named(array->get(i)->value_or(std::string_view()));
       if (!codec)
-        return object(
-            fmt::format("'{}' contains an unknown codec: use fp32, fp16, bf16, int8 or int4", key));
+        return object(fmt::format(
+            "'{}' contains an unknown codec: use fp32, fp16, bf16, int8, int4, int2 or int1", key));
       value.push_back(*codec);
     }
     if (value.empty()) object(fmt::format("'{}' must be a list of codecs", key));

@@ -1,6 +1,7 @@
 #include "moshpit/codec.hpp"
 
 #include "base/assert.hpp"
+#include "base/codec_traits.hpp"
 
 namespace moshpit {
 
@@ -16,19 +17,23 @@ std::string_view name_of(Codec codec) {
       return "int8";
     case Codec::int4:
       return "int4";
+    case Codec::int2:
+      return "int2";
+    case Codec::int1:
+      return "int1";
   }
   MOSHPIT_ASSERT(false);
 }
 
 std::optional<Codec> codec_named(std::string_view name) {
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
+  for (const Codec codec : all_codecs) {
     if (name_of(codec) == name) return codec;
   }
   return std::nullopt;
 }
 
 std::optional<Codec> codec_numbered(std::uint32_t number) {
-  if (number > static_cast<std::uint32_t>(Codec::int4)) return std::nullopt;
+  if (number >= all_codecs.size()) return std::nullopt;
   return static_cast<Codec>(number);
 }
 

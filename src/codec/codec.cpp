@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/assert.hpp"
+#include "codec/few_bits.hpp"
 #include "codec/int4.hpp"
 #include "codec/kernels.hpp"
 
@@ -18,7 +19,7 @@ namespace moshpit {
 // Values are copied as they lie in memory. A machine of the other byte order needs a swap here
 // first.
 static_assert(std::endian::native == std::endian::little);
-static_assert(codec_block % int4_block == 0);
+static_assert(codec_block % int4_block == 0 && codec_block % few_bits_block == 0);
 
 namespace {
 
@@ -40,6 +41,9 @@ std::size_t values_size(Codec codec, std::size_t elements) {
       return elements;
     case Codec::int4:
       return int4_offset(elements + int4_block - 1);
+    case Codec::int2:
+    case Codec::int1:
+      return few_bits_size(codec, elements);
   }
   MOSHPIT_ASSERT(false);
 }
@@ -141,6 +145,13 @@ bool sum_rest(std::span<const WeightedChunk> chunks, std::size_t first, std::spa
   return std::ranges::all_of(rest, [](float sum) { return std::isfinite(sum); });
 }
 
+// Requires: zeros follow the values, up to codec_block.
+void encode_padded(Codec codec, std::span<const float> values, float scale, std::byte* out,
+                   float* lost) {
+  if (has_few_bits(codec)) return encode_few_bits(codec, values.data(), values.size(), out, lost);
+  encode_block(codec, values.data(), scale, out, lost);
+}
+
 bool is_piece(std::size_t elements, std::size_t first, std::size_t count) {
   return first % codec_block == 0 && first <= elements && count <= elements - first;
 }
@@ -166,11 +177,12 @@ bool encode(Codec codec, std::span<const float> values, std::span<std::byte> out
       std::memcpy(&out[first / codec_block * sizeof(scale)], &scale, sizeof(scale));
     }
     WholeBlock bytes(encoded, values_size(codec, first), values_size(codec, codec_block));
+    const auto block = std::span(sums).first(std::min(codec_block, values.size() - first));
     if (lost.empty()) {
-      encode_block(codec, sums.data(), scale, bytes.data(), nullptr);
+      encode_padded(codec, block, scale, bytes.data(), nullptr);
     } else {
       WholeBlock rest(lost, first, codec_block);
-      encode_block(codec, sums.data(), scale, bytes.data(), rest.data());
+      encode_padded(codec, block, scale, bytes.data(), rest.data());
       rest.settle();
     }
     bytes.settle();
@@ -184,13 +196,21 @@ void decode(Codec codec, ByteView encoded, std::size_t elements, std::size_t fir
   const Chunk chunk(codec, encoded, elements);
   for (std::size_t done = 0; done < out.size(); done += codec_block) {
     WholeBlock values(out, done, codec_block);
-    decode_block(codec, chunk.block(first + done).data(), chunk.scale(first + done), values.data());
+    const std::size_t at = first + done;
+    if (has_few_bits(codec)) {
+      decode_few_bits(codec, chunk.values(at), std::min(codec_block, elements - at), values.data());
+    } else {
+      decode_block(codec, chunk.block(at).data(), chunk.scale(at), values.data());
+    }
     values.settle();
   }
 }
 
 bool weighted_sum(std::span<const WeightedChunk> chunks, std::span<float> out) {
   std::vector<WeightedBlock> blocks(chunks.size());
+  // int2 and int1 are decoded first, a block at a time, which stays in the cache.
+  std::vector<std::array<float, codec_block>> decoded(
+      std::ranges::count_if(chunks, has_few_bits, &WeightedChunk::codec));
   bool finite = true;
   std::size_t first = 0;
   for (; first + codec_block <= out.size(); first += codec_block) {
@@ -199,6 +219,12 @@ bool weighted_sum(std::span<const WeightedChunk> chunks, std::span<float> out) {
       return WeightedBlock{weighted.codec, chunk.values(first), chunk.scale(first),
                            weighted.weight};
     });
+    auto room = decoded.begin();
+    for (WeightedBlock& block : blocks) {
+      if (!has_few_bits(block.codec)) continue;
+      decode_few_bits(block.codec, block.encoded, codec_block, room->data());
+      block = {Codec::fp32, std::as_bytes(std::span(*room++)).data(), 1, block.weight};
+    }
     finite = mean_block(blocks, &out[first]) && finite;
   }
   if (first < out.size()) finite = sum_rest(chunks, first, out) && finite;
@@ -226,6 +252,7 @@ void multiply(std::span<float> values, float factor) {
 
 bool all_finite(Codec codec, ByteView encoded, std::size_t elements) {
   const Chunk chunk(codec, encoded, elements);
+  if (has_few_bits(codec)) return has_valid_few_bits_scales(codec, encoded);
   for (std::size_t first = 0; first < elements; first += codec_block) {
     auto block = chunk.block(first);
     if (!is_finite_block(codec, block.data())) return false;
@@ -266,6 +293,10 @@ double encoding_error(Codec codec, float value, float largest) {
     case Codec::int4:
       // Half a step is 1/14. The rest allows for the rounding of the scale's inverse.
       return std::max(range / 13.9, std::min(range, 0x1p-123));
+    case Codec::int2:
+    case Codec::int1:
+      // A lone outlier loses nearly everything. docs/internals/data-path.md derives the bound.
+      return range;
   }
   MOSHPIT_ASSERT(false);
 }

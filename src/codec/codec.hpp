@@ -4,7 +4,7 @@
 // Encoded bytes are little-endian and need not be aligned. int8 is the fp32 scales of all blocks,
 // then a signed byte an element. A scale has 17 significant bits, so that scale * byte is exact and
 // encoding what was decoded gives the same bytes.
-// codec/int4.hpp has the layout of int4.
+// codec/int4.hpp has the layout of int4, and codec/few_bits.hpp that of int2 and int1.
 #pragma once
 
 #include <cstddef>
@@ -63,8 +63,8 @@ bool all_finite(Codec codec, ByteView encoded, std::size_t elements);
 // Requires: as many bytes as `out` has.
 bool copy_finite(ByteView encoded, std::span<float> out);
 
-// At most so far does a value that was encoded and decoded lie from `value`. int8 and int4 ask for
-// the `largest` |x| of the block, or of more than the block.
+// At most so far does a value that was encoded and decoded lie from `value`. Codecs with scales
+// ask for the `largest` |x| of the block, or of more than the block.
 double encoding_error(Codec codec, float value, float largest);
 
 // The instructions in use, for a person: "AVX2".

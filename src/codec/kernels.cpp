@@ -3,8 +3,10 @@
 #include <cstdint>
 #include <limits>
 
+#include "base/assert.hpp"
 #include "codec/codec.hpp"
 #include "codec/int4.hpp"
+#include "codec/look_ahead.hpp"
 #include "codec/targets.hpp"
 
 // Highway compiles this file once for every instruction set.
@@ -19,17 +21,6 @@ namespace HWY_NAMESPACE {
 namespace {
 
 namespace hn = hwy::HWY_NAMESPACE;
-
-// A processor foresees by itself what is read, up to the end of a page, and hardly what is written.
-// Asked for in time, a vector that no cache holds is written in three fifths of the time. Farther
-// ahead is no faster, and costs where the pages are fresh (docs/internals/data-path.md).
-constexpr std::size_t bytes_ahead = 1024;
-
-// There need not be any memory ahead.
-HWY_INLINE void look_ahead(const void* place) {
-  const std::uintptr_t ahead = reinterpret_cast<std::uintptr_t>(place) + bytes_ahead;
-  __builtin_prefetch(reinterpret_cast<const void*>(ahead));
-}
 
 // Encoded values lie anywhere: these pointers are not aligned.
 template <class D>
@@ -330,6 +321,8 @@ bool mean_here(const WeightedBlock* blocks, std::size_t count, float* out) {
           c = plus_int4(c, *block, first + 2 * lanes);
           d = plus_int4(d, *block, first + 3 * lanes);
           break;
+        default:
+          MOSHPIT_ASSERT(false);
       }
     }
     look_ahead(out + first);
@@ -381,6 +374,8 @@ void encode_here(Codec codec, const float* values, float scale, std::byte* out, 
       return encode_as(Int8{scale == 0 ? 0 : 1 / scale}, Int8{scale}, values, out, lost);
     case Codec::int4:
       return encode_int4(values, out, lost);
+    default:
+      MOSHPIT_ASSERT(false);
   }
 }
 
@@ -396,6 +391,8 @@ void decode_here(Codec codec, const std::byte* encoded, float scale, float* out)
       return decode_as(Int8{scale}, encoded, out);
     case Codec::int4:
       return decode_int4(encoded, out);
+    default:
+      MOSHPIT_ASSERT(false);
   }
 }
 
@@ -411,6 +408,8 @@ bool is_finite_here(Codec codec, const std::byte* encoded) {
       break;
     case Codec::int4:
       return is_finite_int4(encoded);
+    default:
+      MOSHPIT_ASSERT(false);
   }
   return true;
 }

@@ -1,7 +1,7 @@
 // The inner loops of the codecs, with the best instructions of this machine. Private to codec/.
 //
 // Each works on a whole block: codec_block elements. Pointers need no alignment. `scale` is used by
-// int8 only.
+// int8 only. None takes int2 or int1, whose kernels are in codec/few_bits.hpp.
 #pragma once
 
 #include <cstddef>

@@ -2,6 +2,7 @@
 // was rounded off is not lost.
 #include <gtest/gtest.h>
 
+#include "base/codec_traits.hpp"
 #include "reduce/chunk_values.hpp"
 #include "test/support/round_table.hpp"
 #include "wire/reduce_messages.hpp"
@@ -9,7 +10,8 @@
 namespace moshpit {
 namespace {
 
-constexpr std::array lossy{Codec::fp16, Codec::bf16, Codec::int8, Codec::int4};
+constexpr std::array lossy{Codec::fp16, Codec::bf16, Codec::int8,
+                           Codec::int4, Codec::int2, Codec::int1};
 
 std::vector<Member> ordinary_members(std::size_t count, std::size_t elements, Random& random) {
   std::vector<Member> members;
@@ -43,7 +45,7 @@ std::vector<Member> results_of(const RoundTable& table) {
 
 TEST(ReducerCodec, EveryCodecKeepsItsBoundAndGivesEverybodyTheSame) {
   Random random(5);
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
+  for (const Codec codec : all_codecs) {
     for (std::size_t count = 2; count <= 6; ++count) {
       RoundTable table(ordinary_members(count, 3000, random), std::vector<bool>(count, true), 1e6,
                        codec);
@@ -57,8 +59,8 @@ TEST(ReducerCodec, EveryCodecKeepsItsBoundAndGivesEverybodyTheSame) {
 
 TEST(ReducerCodec, FramesAreAsShortAsTheCodecSays) {
   Random random(6);
-  std::array<std::uint64_t, 5> bytes{};
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
+  std::array<std::uint64_t, all_codecs.size()> bytes{};
+  for (const Codec codec : all_codecs) {
     RoundTable table(ordinary_members(4, 1 << 16, random), std::vector<bool>(4, true), 1e6, codec);
     table.run(random);
     const std::size_t headers =
@@ -80,7 +82,7 @@ TEST(ReducerCodec, FramesAreAsShortAsTheCodecSays) {
 }
 
 TEST(ReducerCodec, WhatIsNotFiniteIsRefusedWithEveryCodec) {
-  for (const Codec codec : {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8, Codec::int4}) {
+  for (const Codec codec : all_codecs) {
     for (const float bad : {std::numeric_limits<float>::quiet_NaN(), -INFINITY}) {
       Random random(10);
       auto members = ordinary_members(3, 2000, random);

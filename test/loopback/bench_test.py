@@ -12,7 +12,8 @@ import unittest
 
 from program_test import MOSHPIT, PATIENCE, ProgramTest, events, run
 
-BYTES_PER_VALUE = {"fp32": 4, "fp16": 2, "bf16": 2, "int8": 1 + 4 / 512, "int4": 34 / 64}
+BYTES_PER_VALUE = {"fp32": 4, "fp16": 2, "bf16": 2, "int8": 1 + 4 / 512, "int4": 34 / 64,
+                   "int2": 34 / 128, "int1": 18 / 128}
 OPERATIONS = {"encode", "decode", "weighted_sum", "all_finite"}
 
 

@@ -123,7 +123,7 @@ int main(int argc, char** argv) {
   program.add_option("--seeds", options.seeds, "Seeds a file")->capture_default_str();
   program.add_option("--first", options.first, "The first seed")->capture_default_str();
   program.add_option("--codec", options.codec, "Use this codec instead of the file's")
-      ->check(CLI::IsMember({"fp32", "fp16", "bf16", "int8", "int4"}));
+      ->check(CLI::IsMember({"fp32", "fp16", "bf16", "int8", "int4", "int2", "int1"}));
   program.add_option("--fragments", options.fragments, "Use so many instead of the file's")
       ->check(CLI::PositiveNumber);
   CLI11_PARSE(program, argc, argv);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/codec_traits.hpp"
 #include "base/random.hpp"
 #include "codec/codec.hpp"
 #include "codec/targets.hpp"
@@ -35,9 +36,6 @@ inline std::string name_of_target(const testing::TestParamInfo<std::int64_t>& in
 #define MOSHPIT_ON_EVERY_TARGET(suite)                                                             \
   INSTANTIATE_TEST_SUITE_P(Targets, suite, testing::ValuesIn(hwy::SupportedAndGeneratedTargets()), \
                            name_of_target)
-
-inline constexpr Codec all_codecs[] = {Codec::fp32, Codec::fp16, Codec::bf16, Codec::int8,
-                                       Codec::int4};
 
 inline Bytes encoded(Codec codec, std::span<const float> values) {
   Bytes bytes(encoded_size(codec, values.size()));
