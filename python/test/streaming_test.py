@@ -109,6 +109,36 @@ class Streaming(Runs):
             self.train_pair(both, mode, period=3, fragments=3, state_every=2, steps=10)
             self.assertEqual(*(one.module[1].running_var.tolist() for one in both))
 
+    def test_a_small_change_is_not_rounded_with_the_tensor_beside_it(self):
+        def make():
+            model = torch.nn.ParameterList([torch.zeros(size) for size in (70, 1, 30)])
+            return moshpit.TorchModel(model, torch.optim.SGD(model.parameters(), lr=0.1))
+
+        def batch(trained):
+            for parameter, slope in zip(trained.module, (1.0, 1e-5, 1.0)):
+                parameter.grad = torch.full_like(parameter, slope)
+
+        def small_value(codec):
+            def work(index):
+                trainer = moshpit.Trainer(peers[index], both[index])
+                for _ in range(4):
+                    batch(both[index])
+                    in_step.wait(TIMEOUT)
+                    trainer.after_batch(BATCH)
+
+            both = [make(), make()]
+            plan = moshpit.plan_for(both[0], "outer", grid="2", period=2, fragments=2, overlap=0,
+                                    codec=codec)
+            peers, in_step = pair(plan), threading.Barrier(2)
+            together(lambda: work(0), lambda: work(1))
+            for peer in peers:
+                peer.leave()
+            return both[0].module[1].item()
+
+        exact = small_value("fp32")
+        for codec in ("int8", "int4", "int2", "int1"):
+            self.assertAlmostEqual(small_value(codec) / exact, 1, delta=0.03, msg=codec)
+
     def test_an_optimizer_makes_its_steps_and_counts_each(self):
         model = small_model()
         with wrap(model, mode="outer", steps=17, period=7, fragments=3) as optimizer:

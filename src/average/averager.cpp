@@ -40,7 +40,7 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
       matchmaking_(network, options.run),
       all_reduce_(network, options.weight_limit, options.state_codec),
       states_{options.state_codec, {}},
-      changes_{options.change_codec, {}} {
+      changes_{options.change_codec, {}, std::move(options.change_tensor_starts)} {
   matchmaking_.when_declined(
       [this](const RoundId& round, const PeerId& member) { all_reduce_.declined(round, member); });
   surveyor_.when_lost([this](const PeerId& peer, LinkEnd end) { note_lost(peer, end); });
@@ -109,6 +109,9 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
   patience_.step_begins(vector_bytes_,
                         one_group ? Duration::max() : step_began_ - last_round_began_);
   WeightedVector vector(std::move(request.values), request.weight);
+  if (request.fragment < travel.tensor_starts.size()) {
+    vector.tensor_starts = travel.tensor_starts[request.fragment];
+  }
   if (travel.codec != Codec::fp32) travel.debts[request.fragment].pay_with(vector);
   return vector;
 }

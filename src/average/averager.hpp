@@ -56,6 +56,8 @@ struct AveragerOptions {
   double weight_limit = 1e9;
   Codec state_codec = Codec::fp32;   // of what travels in a step that averages the state,
   Codec change_codec = Codec::fp32;  // and in one that averages changes
+  // WeightedVector::tensor_starts of the changes, by fragment.
+  std::vector<std::vector<std::size_t>> change_tensor_starts = {};
 };
 
 class Averager {
@@ -149,6 +151,8 @@ class Averager {
   struct Travel {
     Codec codec;
     std::map<std::uint32_t, Debt> debts;  // by fragment
+    // By fragment, or none.
+    std::vector<std::vector<std::size_t>> tensor_starts = {};
   };
 
   void begin_step(const StepRequest& request);

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/layout_lines.hpp"
 #include "checkpoint/divergence.hpp"
-#include "checkpoint/layout_lines.hpp"
 #include "checkpoint/tensor_types.hpp"
 
 namespace moshpit {

@@ -5,6 +5,7 @@
 
 #include "base/fragments.hpp"
 #include "base/hash.hpp"
+#include "base/tensor_starts.hpp"
 
 namespace moshpit {
 namespace {
@@ -59,6 +60,7 @@ void Participant::become_member(RunPlan plan) {
   AveragerOptions options{run_, plan.grid, plan.largest_group, plan.weight_limit};
   options.state_codec = nothing_but_states ? plan.codec : plan.state_codec;
   options.change_codec = plan.codec;
+  options.change_tensor_starts = tensor_starts_of_changes(plan);
   averager_.emplace(network_, directory_, std::move(options));
   plan_ = std::move(plan);
   progress_.emplace(network_, directory_, run_, *plan_, *averager_, name_);

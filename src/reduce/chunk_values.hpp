@@ -10,17 +10,17 @@
 
 #include "base/bytes.hpp"
 #include "base/spare_memory.hpp"
-#include "codec/codec.hpp"
+#include "codec/by_tensor.hpp"
 #include "wire/chunk.hpp"
 #include "wire/frame.hpp"
 
 namespace moshpit {
 
 // The frame of a chunk of so many values, with room for them behind the header.
-inline Bytes room_for_chunk(ChunkHeader header, std::size_t elements) {
+inline Bytes room_for_chunk(ChunkHeader header, std::size_t elements, ChunkTensors tensors = {}) {
   header.elements = static_cast<std::uint32_t>(elements);
   const Bytes begin = chunk_frame(header);
-  const std::size_t bytes = encoded_size(header.codec, elements);
+  const std::size_t bytes = encoded_size(tensors, header.codec, elements);
   Bytes frame = take_memory(begin.size() + bytes);
   frame.resize(begin.size() + bytes);
   std::ranges::copy(begin, frame.begin());
@@ -32,19 +32,20 @@ inline Bytes room_for_chunk(ChunkHeader header, std::size_t elements) {
 inline std::optional<Bytes> encode_finite_chunk(const ChunkHeader& header,
                                                 std::span<const float> values,
                                                 std::span<float> lost = {},
-                                                std::span<const float> more = {}) {
-  Bytes frame = room_for_chunk(header, values.size());
-  const auto encoded = std::span(frame).last(encoded_size(header.codec, values.size()));
-  if (!encode(header.codec, values, encoded, lost, more)) return std::nullopt;
+                                                std::span<const float> more = {},
+                                                ChunkTensors tensors = {}) {
+  Bytes frame = room_for_chunk(header, values.size(), tensors);
+  const auto encoded = std::span(frame).last(encoded_size(tensors, header.codec, values.size()));
+  if (!encode(tensors, header.codec, values, encoded, lost, more)) return std::nullopt;
   return frame;
 }
 
 // The same; what is not finite is sent so that everybody sees it: as values of which none is.
 inline Bytes encode_chunk(const ChunkHeader& header, std::span<const float> values,
-                          std::span<float> lost = {}) {
-  if (auto frame = encode_finite_chunk(header, values, lost)) return *std::move(frame);
-  Bytes frame = room_for_chunk(header, values.size());
-  std::ranges::fill(std::span(frame).last(encoded_size(header.codec, values.size())),
+                          std::span<float> lost = {}, ChunkTensors tensors = {}) {
+  if (auto frame = encode_finite_chunk(header, values, lost, {}, tensors)) return *std::move(frame);
+  Bytes frame = room_for_chunk(header, values.size(), tensors);
+  std::ranges::fill(std::span(frame).last(encoded_size(tensors, header.codec, values.size())),
                     std::byte{0xff});
   std::ranges::fill(lost, 0.0f);
   return frame;
@@ -58,13 +59,13 @@ inline Frame fp32_frame(ChunkHeader header, const Values& values, std::size_t fi
 }
 
 // Whether there are as many bytes as its elements need.
-inline bool is_whole(const ChunkView& chunk) {
-  return chunk.values.size() == encoded_size(chunk.header.codec, chunk.header.elements);
+inline bool is_whole(const ChunkView& chunk, ChunkTensors tensors = {}) {
+  return chunk.values.size() == encoded_size(tensors, chunk.header.codec, chunk.header.elements);
 }
 
 // Requires: is_whole(), and room for all elements.
-inline void decode_values(const ChunkView& chunk, std::span<float> out) {
-  decode(chunk.header.codec, chunk.values, chunk.header.elements, 0, out);
+inline void decode_values(const ChunkView& chunk, std::span<float> out, ChunkTensors tensors = {}) {
+  decode(tensors, chunk.header.codec, chunk.values, out.first(chunk.header.elements));
 }
 
 }  // namespace moshpit

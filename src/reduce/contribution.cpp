@@ -68,10 +68,11 @@ Frame Contribution::frame(ChunkHeader header) {
   if (codec_ == Codec::fp32) {
     return fp32_frame(header, vector_->values, layout_.begin(chunk), layout_.size(chunk));
   }
-  auto frame =
-      encode_finite_chunk(header, part(vector_->values, chunk), lost(chunk), brought(chunk));
+  const ChunkTensors tensors{vector_->tensor_starts, layout_.begin(chunk)};
+  auto frame = encode_finite_chunk(header, part(vector_->values, chunk), lost(chunk),
+                                   brought(chunk), tensors);
   // A value is not finite, or only its sum with what is owed, which values() bounds.
-  if (!frame) frame = encode_chunk(header, values(chunk), lost(chunk));
+  if (!frame) frame = encode_chunk(header, values(chunk), lost(chunk), tensors);
   return {{}, SharedBytes(*std::move(frame))};
 }
 

@@ -27,12 +27,13 @@ double mean_weight(std::span<const WeightedChunk> contributions) {
   return std::min(largest, total_weight(contributions) / static_cast<double>(contributions.size()));
 }
 
-bool weighted_mean(std::span<const WeightedChunk> contributions, std::span<float> out) {
+bool weighted_mean(std::span<const WeightedChunk> contributions, std::span<float> out,
+                   ChunkTensors tensors) {
   const double total = total_weight(contributions);
   MOSHPIT_ASSERT(total > 0);
   std::vector<WeightedChunk> shares(contributions.begin(), contributions.end());
   for (WeightedChunk& share : shares) share.weight /= total;
-  return weighted_sum(shares, out);
+  return weighted_sum(tensors, shares, out);
 }
 
 }  // namespace moshpit

@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "codec/codec.hpp"
+#include "codec/by_tensor.hpp"
 
 namespace moshpit {
 
@@ -21,6 +21,7 @@ double mean_weight(std::span<const WeightedChunk> contributions);
 // as fp32 sums (4.7 GB/s of contributions on one core), which is far above what links carry.
 // False if a mean is not finite: then one of the values is not, because means lie among them.
 // Requires: the same number of values everywhere, and a sum of weights above zero and finite.
-bool weighted_mean(std::span<const WeightedChunk> contributions, std::span<float> out);
+bool weighted_mean(std::span<const WeightedChunk> contributions, std::span<float> out,
+                   ChunkTensors tensors = {});
 
 }  // namespace moshpit

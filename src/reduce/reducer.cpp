@@ -30,7 +30,7 @@ Reducer::Reducer(RoundPlan plan, const WeightedVector& vector, Time now)
       start_(now),
       adopted_at_(now),
       chunks_(layout_.count()),
-      results_(plan_.codec, layout_),
+      results_(plan_.codec, layout_, vector.tensor_starts),
       outboxes_(plan_.owners.size()),
       buffered_(plan_.owners.size()),
       unblocked_at_(now),
@@ -111,7 +111,7 @@ std::optional<std::string> Reducer::objection(std::size_t from, const ChunkView&
   }
   const bool weightless = is_result(chunk) && header.weight == 0;
   const std::size_t expected = weightless ? 0 : layout_.size(header.chunk);
-  if (header.elements != expected || !is_whole(chunk)) {
+  if (header.elements != expected || !is_whole(chunk, results_.tensors(header.chunk))) {
     return fmt::format("sent {} elements in {} bytes of chunk {}, which has {}", header.elements,
                        chunk.values.size(), header.chunk, expected);
   }
@@ -163,7 +163,7 @@ void Reducer::take_contribution(std::size_t from, const ChunkView& chunk, Bytes 
     return;
   }
   const ChunkHeader& header = chunk.header;
-  if (!all_finite(header.codec, chunk.values, header.elements)) {
+  if (!all_finite(results_.tensors(index), header.codec, chunk.values, header.elements)) {
     return refuse(from, not_finite(index));
   }
   if (!chunks_[index].collection.add(from, std::move(frame))) {
@@ -349,7 +349,8 @@ void Reducer::issue(std::size_t chunk) {
   header.ballot = ballots_.adopted();
   header.weight = mean_weight(all);
   header.contributors = chunks_[chunk].collection.members();
-  const bool finite = header.weight == 0 || weighted_mean(all, results_.room_for_mean(chunk));
+  const bool finite = header.weight == 0 ||
+                      weighted_mean(all, results_.room_for_mean(chunk), results_.tensors(chunk));
   // Others' values were looked at when they came.
   if (!finite && chunks_[chunk].collection.has(plan_.self)) {
     lose_own(chunk);

@@ -57,6 +57,53 @@ TEST(ReducerCodec, EveryCodecKeepsItsBoundAndGivesEverybodyTheSame) {
   }
 }
 
+// Three tensors of one value: at the beginning, inside and at the end of a chunk.
+TEST(ReducerCodec, ASmallTensorBesideLargeValuesGetsItsOwnMean) {
+  Random random(12);
+  for (const Codec codec : all_codecs) {
+    std::vector<Member> members;
+    for (const Member& drawn : ordinary_members(3, 40000, random)) {
+      std::vector<float> values(drawn.values.begin(), drawn.values.end());
+      values[0] = values[700] = values[39999] = 1e-4F * static_cast<float>(members.size() + 1);
+      members.emplace_back(std::move(values), 1).tensor_starts = {1, 700, 701, 39999};
+    }
+    RoundTable table(members, std::vector<bool>(3, true), 1e6, codec);
+    table.run(random);
+    for (std::size_t i = 0; i < 3; ++i) ASSERT_TRUE(table[i].finished());
+    judge(table);
+    for (const std::size_t i : {0U, 700U, 39999U}) {
+      EXPECT_NEAR(table.result(0).values[i], 2e-4, 4e-6) << name_of(codec) << ", " << i;
+    }
+  }
+}
+
+// An owner's residual is that of the whole group, and is encoded again when another member owns
+// the chunk. That must not make it grow.
+TEST(ReducerCodec, ResidualsStayBoundedWhenOwnersAndCodecsChange) {
+  constexpr std::size_t count = 4;
+  constexpr std::size_t elements = 1024;
+  Random random(13);
+  auto members = ordinary_members(count, elements, random);
+  for (std::size_t step = 0; step < 200; ++step) {
+    const auto fresh = ordinary_members(count, elements, random);
+    for (std::size_t i = 0; i < count; ++i) {
+      members[i].values = fresh[i].values;
+      members[i].tensor_starts = {3, 300};
+    }
+    const Codec codec = step < 20 ? lossy[step % lossy.size()] : Codec::int1;
+    RoundTable table(members, std::vector<bool>(count, true), 1e6, codec);
+    table.run(random);
+    const auto before = mass_of(members);
+    members = results_of(table);
+    const auto after = mass_of(members);
+    for (std::size_t i = 0; i < elements; ++i) ASSERT_NEAR(before[i], after[i], 1e-4);
+    std::rotate(members.begin(), members.begin() + 1, members.end());
+  }
+  double squares = 0;
+  for (const float residual : members[0].residuals) squares += residual * residual;
+  EXPECT_LT(std::sqrt(squares / elements), 4);
+}
+
 TEST(ReducerCodec, FramesAreAsShortAsTheCodecSays) {
   Random random(6);
   std::array<std::uint64_t, all_codecs.size()> bytes{};

@@ -10,8 +10,11 @@
 
 namespace moshpit {
 
-Results::Results(Codec codec, const ChunkLayout& layout)
-    : codec_(codec), layout_(layout), headers_(layout.count()) {
+Results::Results(Codec codec, const ChunkLayout& layout, std::vector<std::size_t> tensor_starts)
+    : codec_(codec),
+      layout_(layout),
+      tensor_starts_(std::move(tensor_starts)),
+      headers_(layout.count()) {
   if (!in_place()) encoded_.resize(layout.count());
 }
 
@@ -33,7 +36,7 @@ bool Results::take_values(const ChunkView& result, Bytes frame) {
     give_memory(std::move(frame));
     return finite;
   }
-  if (!all_finite(codec_, result.values, header.elements)) return false;
+  if (!all_finite(tensors(header.chunk), codec_, result.values, header.elements)) return false;
   encoded_[header.chunk] = SharedBytes(std::move(frame));
   return true;
 }
@@ -47,7 +50,7 @@ std::span<float> Results::room_for_mean(std::size_t chunk) {
 void Results::keep_mean(const ChunkHeader& header, std::span<float> lost) {
   headers_[header.chunk] = header;
   if (header.weight == 0 || in_place()) return;
-  encoded_[header.chunk] = SharedBytes(encode_chunk(header, mean_, lost));
+  encoded_[header.chunk] = SharedBytes(encode_chunk(header, mean_, lost, tensors(header.chunk)));
 }
 
 Frame Results::frame(std::size_t chunk) const {
@@ -65,7 +68,7 @@ Values Results::put_into(Values before, std::size_t chunk) {
     std::ranges::copy(old.subspan(layout_.begin(chunk), layout_.size(chunk)),
                       place_of(chunk).begin());
   } else if (!in_place()) {
-    decode_values(*decode_chunk(encoded_[chunk].view()), place_of(chunk));
+    decode_values(*decode_chunk(encoded_[chunk].view()), place_of(chunk), tensors(chunk));
   }
   if (chunk + 1 < layout_.count()) return before;
   Values after = means_.values();

@@ -11,6 +11,7 @@
 
 #include "base/shared_bytes.hpp"
 #include "base/shared_draft.hpp"
+#include "codec/by_tensor.hpp"
 #include "reduce/partition.hpp"
 #include "wire/chunk.hpp"
 #include "wire/frame.hpp"
@@ -19,7 +20,9 @@ namespace moshpit {
 
 class Results {
  public:
-  Results(Codec codec, const ChunkLayout& layout);
+  Results(Codec codec, const ChunkLayout& layout, std::vector<std::size_t> tensor_starts = {});
+
+  ChunkTensors tensors(std::size_t chunk) const { return {tensor_starts_, layout_.begin(chunk)}; }
 
   // Where the vector is made that the round ends with: in the memory of the spare values, if it can
   // serve again. fp32 needs it before the first mean, other codecs before put_into().
@@ -57,6 +60,7 @@ class Results {
 
   Codec codec_;
   ChunkLayout layout_;
+  std::vector<std::size_t> tensor_starts_;  // a copy: a finished round outlives its vector
   std::vector<std::optional<ChunkHeader>> headers_;
   SharedDraft means_;                 // in their place
   std::vector<SharedBytes> encoded_;  // or at first as they were encoded

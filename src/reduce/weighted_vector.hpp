@@ -23,6 +23,9 @@ struct WeightedVector {
   std::vector<double> weights;           // one a chunk (partition.hpp, ChunkLayout)
   Values residuals;                      // as many as values, or none: all are zero
   std::vector<double> residual_weights;  // one a chunk, or none: they weigh what the values do
+  // The ascending offsets at which tensors begin, and with them the blocks of a codec. All members
+  // have the same ones. None: the vector is one tensor.
+  std::vector<std::size_t> tensor_starts;
 
   WeightedVector() = default;
   // How many times its residuals a chunk contributes.

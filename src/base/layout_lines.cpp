@@ -1,4 +1,4 @@
-#include "checkpoint/layout_lines.hpp"
+#include "base/layout_lines.hpp"
 
 #include <algorithm>
 #include <charconv>
