@@ -62,7 +62,7 @@ TEST(Chunk, UnknownKindsAndCodecsAreRefused) {
   bytes[0] = std::byte{1};
   for (int codec = 0; codec < 256; ++codec) {
     bytes[1] = static_cast<std::byte>(codec);
-    EXPECT_EQ(decode_chunk(bytes).has_value(), codec <= 4) << codec;
+    EXPECT_EQ(decode_chunk(bytes).has_value(), codec <= 6) << codec;
   }
   bytes[1] = std::byte{0};
   for (std::size_t zero : {2u, 3u}) {
