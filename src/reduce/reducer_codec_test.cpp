@@ -316,7 +316,8 @@ TEST(ReducerCodec, ErrorFeedbackMakesTheMeanOfManyRoundsExact) {
     std::vector<double> sums(512);
     auto members = gradients;
     for (Member& member : members) member.residuals = std::vector<float>(512);
-    constexpr int rounds = 200;
+    // int1 sends a block's largest value in full only once its residual has raised the scale.
+    const int rounds = codec == Codec::int1 ? 4000 : 200;
     for (int round = 0; round < rounds; ++round) {
       RoundTable table(members, std::vector<bool>(4, true), 1e6, codec);
       table.run(random);
