@@ -27,7 +27,7 @@ class Book:
         return windows
 
     def held_out_sample(self, size: int) -> Tensor:
-        windows: Tensor = self._held_out.unfold(0, CONTEXT + 1, CONTEXT)
+        windows: Tensor = self._held_out.unfold(0, self._context + 1, self._context)
         return windows[::max(1, len(windows) // size)][:size]
 
     @torch.no_grad()

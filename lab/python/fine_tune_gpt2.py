@@ -101,7 +101,7 @@ def run(options: argparse.Namespace) -> None:
     # The peers have no route to the model hub, so they inherit the model.
     windows, model = read_windows(options.text), AutoModelForCausalLM.from_pretrained(MODEL)
     before = held_out_loss(model, windows)
-    with cluster(Testbed(options.router, options.log, TIMEOUT), Link(), 3) as hosts:
+    with cluster(Testbed(options.router, options.log, TIMEOUT), [Link()] * 3) as hosts:
         peers = [hosts.start(rank, partial(train, options, model, windows, host.address))
                  for rank, host in enumerate(hosts.hosts)]
         peers[0].channel.send("")

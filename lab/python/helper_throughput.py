@@ -53,7 +53,7 @@ def main() -> None:
     program, router = options.programs / "moshpit", options.programs / "wide_area_router"
     check_requirements(router)
     link = Link(bytes_per_second=options.mbit * 1e6 / 8)
-    with network(router, link, options.peers + 1) as (home, *hosts):
+    with network(router, [link] * (options.peers + 1)) as (home, *hosts):
         invite = subprocess.check_output([program, "invite", "new", f"{home.address}:4000"],
                                          text=True).strip()
 

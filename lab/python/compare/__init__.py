@@ -1,1 +1,1 @@
-"""Runs moshpit, hivemind and torchft in turns over the same emulated links. See script/compare."""
+"""Runs moshpit and other systems over the same emulated links: script/compare and script/fleet."""

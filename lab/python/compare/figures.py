@@ -1,15 +1,15 @@
 """Turns what the peers have reported into figures. Pure, and without third-party packages."""
 
-import statistics
+import math
 from collections.abc import Sequence
-from typing import NamedTuple, Optional
+from typing import Callable, NamedTuple, Optional
 
 from compare.setting import PERIOD, STEP_SECONDS
 
-Curve = Sequence[tuple[float, float]]  # seconds, and the validation loss
-
-_SMOOTHED_OVER = 2  # points on each side
-_TARGET_MARGIN = 1.01  # on a flat curve, noise decides when the very lowest loss comes
+_WARM_UP = 0.04  # of a run
+_FINAL_LR = 0.1  # of the highest
+# Of the baselines, in steps. They do not depend on the time budget, so all budgets share them.
+_LENGTHS = sorted({round(1200 * 1.6**power) for power in range(-15, 15)})
 
 
 class Mark(NamedTuple):
@@ -33,28 +33,27 @@ def bytes_per_parameter_and_period(first: Mark, last: Mark, parameters: int) -> 
     return (last.bytes_sent - first.bytes_sent) / parameters / ((last.step - first.step) / PERIOD)
 
 
-def smoothed(curve: Curve) -> Curve:
-    """A centered moving average, because the loss swings within each period."""
-    points = []
-    for index, (seconds, _) in enumerate(curve):
-        reach = min(_SMOOTHED_OVER, index, len(curve) - 1 - index)
-        window = curve[index - reach:index + reach + 1]
-        points.append((seconds, statistics.mean(loss for _, loss in window)))
-    return points
+def lr_factor(progress: float) -> float:
+    """A linear warm-up and a cosine decay, for a progress from 0 to 1."""
+    cosine = (1 + math.cos(math.pi * min(progress, 1.0))) / 2
+    return min(progress / _WARM_UP, _FINAL_LR + (1 - _FINAL_LR) * cosine)
 
 
-def common_target(curves: Sequence[Curve]) -> float:
-    """A loss that every curve reaches."""
-    return _TARGET_MARGIN * max(min(loss for _, loss in curve) for curve in curves)
+def steps_to_reach(target: float, loss_after: Callable[[int], float], guess: float,
+                   most: float) -> Optional[float]:
+    """Interpolates between two whole runs, and asks for only those from `guess` to the answer.
 
-
-def seconds_to_reach(curve: Curve, target: float) -> Optional[float]:
-    for index, (seconds, loss) in enumerate(curve):
-        if loss <= target:
-            if index == 0:
-                return seconds
-            earlier, higher = curve[index - 1]
-            return earlier + (seconds - earlier) * (higher - target) / (higher - loss)
+    Returns None if no run of at most `most` steps reaches the target.
+    """
+    index = min(range(len(_LENGTHS)), key=lambda one: abs(_LENGTHS[one] - guess))
+    while loss_after(_LENGTHS[index]) <= target:
+        if index == 0:
+            return 0.0
+        index -= 1
+    for short, long in zip(_LENGTHS[index:], _LENGTHS[index + 1:]):
+        if long <= most and (lower := loss_after(long)) <= target:
+            higher = loss_after(short)
+            return short * math.pow(long / short, (higher - target) / (higher - lower))
     return None
 
 

@@ -24,31 +24,15 @@ class FiguresTest(unittest.TestCase):
         self.assertAlmostEqual(figures.computing_share(first, last), 0.8)
         self.assertAlmostEqual(figures.bytes_per_parameter_and_period(first, last, 1000), 0.9)
 
-    def test_smoothing_flattens_a_dip_and_does_not_shift_a_slope(self):
-        slope = [(float(second), 9.0 - second) for second in range(7)]
-        self.assertEqual(figures.smoothed(slope), slope)
-        self.assertEqual(figures.smoothed(list(enumerate([5, 5, 0, 5, 5])))[2], (2, 4))
-
-    def test_the_first_crossing_is_interpolated(self):
-        curve = [(10, 4.0), (20, 2.0), (30, 3.0), (40, 1.0)]
-        self.assertEqual(figures.seconds_to_reach(curve, 2.5), 17.5)
-        self.assertEqual(figures.seconds_to_reach(curve, 4.0), 10)
-        self.assertIsNone(figures.seconds_to_reach(curve, 0.5))
-
     def test_layers_are_split_into_equal_fragments(self):
         self.assertEqual(figures.split_evenly([1, 2, 3, 6], 2), [[3], [2, 1, 0]])
 
 
 class ReportTest(unittest.TestCase):
-    def test_the_worst_run_of_the_same_task_sets_the_target(self):
-        runs = {"moshpit": {"task": 1, "curve": [(0, 3.02), (10, 1.02)]},
-                "hivemind": {"task": 1, "curve": [(0, 3.0), (100, 2.0)]},
-                "torchft": {"task": 2, "curve": [(0, 10.0)]}}
-        results = {"loss": {"kills": runs, "no faults": {"hivemind": {"failure": "crashed"}}}}
-        report.add_times_to_loss(results)
-        self.assertIn("| kills | 5 s to 2.020 | 98 s to 2.020 | 0 s to 10.100 |\n"
-                      "| no faults |  | failed |  |",
-                      report.tables(results))
+    def test_each_system_has_a_column(self):
+        runs = {"moshpit": {"loss": 2.0, "goodput": 0.9}, "torchft": {"failure": "crashed"}}
+        self.assertIn("| kills | 2.000, 90 % |  | failed |",
+                      report.tables({"loss": {"kills": runs}}))
 
     def test_a_foreign_file_is_refused(self):
         with tempfile.TemporaryDirectory() as folder:

@@ -24,7 +24,7 @@ from compare.figures import (
 from compare.linux import seconds_waited_for_cpu
 from compare.network import bytes_sent
 from compare.processes import Channel, Testbed, cluster
-from compare.setting import PARAMETERS, PEERS, PERIOD, STEP_SECONDS, Failure, Link
+from compare.setting import PARAMETERS, PEERS, PERIOD, STEP_SECONDS, Contender, Failure, Fleet, Link
 from compare.system import Seat, System, Training, assemble, start, wait_for_start
 
 _LAYERS = 24
@@ -60,9 +60,10 @@ class _Drifting(nn.Module):
         return torch.stack([weight.mean(0) for weight in self._weights])
 
 
-def measure(testbed: Testbed, name: str, link: Link, periods: int) -> dict[str, Any]:
-    with cluster(testbed, link) as hosts:
-        peers, _ = assemble(hosts, name, link, partial(_train, periods))
+def measure(testbed: Testbed, contender: Contender, link: Link, periods: int) -> dict[str, Any]:
+    fleet = Fleet(links=(link,) * PEERS)
+    with cluster(testbed, fleet.links) as hosts:
+        peers, _ = assemble(hosts, contender, fleet, partial(_train, periods))
         start(peers)
         marks = [hosts.one_from_each(peers) for _ in range(periods + 1)]
         shares = hosts.one_from_each(peers)
@@ -88,7 +89,7 @@ def _direction(rank: int) -> Tensor:
 def _train(periods: int, system: System, seat: Seat, channel: Channel) -> None:
     torch.manual_seed(0)
     model, direction = _Drifting(), _direction(seat.rank)
-    step = system.stepper(seat, Training(model, list(model.layers), partial(SGD, lr=0.01)))
+    step = system.stepper(seat, Training(model, list(model.layers), partial(SGD, lr=0.01))).step
     measured = range(_WARM_UP, _WARM_UP + periods * PERIOD + 1, PERIOD)
     wait_for_start(channel)
     for done in itertools.count(1):

@@ -25,8 +25,8 @@ def die_with_parent() -> None:
     _call("prctl", _SET_PARENT_DEATH_SIGNAL, signal.SIGKILL.value)
 
 
-def seconds_waited_for_cpu() -> float:
-    return int(Path("/proc/thread-self/schedstat").read_text().split()[1]) / 1e9
+def seconds_waited_for_cpu(process: str = "thread-self") -> float:
+    return int(Path(f"/proc/{process}/schedstat").read_text().split()[1]) / 1e9
 
 
 def _call(name: str, *arguments: int) -> None:

@@ -10,7 +10,7 @@ import os
 import socket
 import struct
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,9 +40,9 @@ class Host(NamedTuple):
         subprocess.run(["mount", "--bind", resolver, "/etc/resolv.conf"], check=True)
 
 
-def bytes_sent() -> int:
-    """All IP bytes that this process's host has sent: also headers, ACKs and retransmissions."""
-    counters = Path("/proc/thread-self/net/dev").read_text().split(INTERFACE + ":")[1]
+def bytes_sent(process: str = "thread-self") -> int:
+    """All IP bytes that a process's host has sent: also headers, ACKs and retransmissions."""
+    counters = Path(f"/proc/{process}/net/dev").read_text().split(INTERFACE + ":")[1]
     return int(counters.split()[8])
 
 
@@ -55,12 +55,14 @@ def check_requirements(router: Path) -> None:
 
 
 @contextlib.contextmanager
-def network(router: Path, link: Link, count: int) -> Iterator[list[Host]]:
+def network(router: Path, links: Sequence[Link]) -> Iterator[list[Host]]:
     with contextlib.ExitStack() as stack:
-        hosts = [_new_host(f"{_SUBNET}.{rank + 1}", link, stack) for rank in range(count)]
+        hosts = [_new_host(f"{_SUBNET}.{rank + 1}", link, stack)
+                 for rank, link in enumerate(links)]
         # A round trip passes each of two hosts' links twice, and a packet passes each once.
-        shape = (link.bytes_per_second, link.bytes_per_second, link.round_trip / 4, link.loss / 2)
-        words = [str(word) for host in hosts for word in (host.tun, host.address, *shape)]
+        words = [str(word) for host, link in zip(hosts, links)
+                 for word in (host.tun, host.address, link.bytes_per_second, link.bytes_per_second,
+                              link.round_trip / 4, link.loss / 2)]
         process = subprocess.Popen([str(router), str(_QUEUE_SECONDS), *words],
                                    pass_fds=[host.tun for host in hosts],
                                    preexec_fn=_prepare_router)
@@ -86,7 +88,7 @@ def _new_host(address: str, link: Link, stack: contextlib.ExitStack) -> Host:
         fcntl.ioctl(tun, _TUNSETIFF, struct.pack("16sH22x", INTERFACE.encode(), _PLAIN_TUN))
         _run("ip link set lo up")
         _run(f"ip address add {address}/32 dev {INTERFACE}")
-        _run(f"ip link set {INTERFACE} up mtu 1500 txqueuelen 5000")
+        _run(f"ip link set {INTERFACE} up mtu {link.mtu} txqueuelen 5000")
         _run(f"ip route add {_SUBNET}.0/24 dev {INTERFACE} congctl "
              f"{'lock ' if link.is_locked else ''}{link.congestion_control}")
     finally:

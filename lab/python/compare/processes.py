@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any, Callable, NamedTuple, Protocol
 
 from compare import linux
-from compare.network import Host, network
-from compare.setting import PEERS, Failure, Link
+from compare.network import Host, bytes_sent, network
+from compare.setting import Failure, Link
 
 # A forked peer does not import PyTorch again, which takes seconds.
 _FORK = multiprocessing.get_context("fork")
@@ -40,6 +40,12 @@ class PeerProcess:
         self._process = _FORK.Process(target=self._run, args=(host, work, log, theirs))
         self._process.start()
         theirs.close()
+
+    def bytes_sent_by_host(self) -> int:
+        return bytes_sent(str(self._process.pid))
+
+    def seconds_waited_for_cpu(self) -> float:
+        return linux.seconds_waited_for_cpu(str(self._process.pid))
 
     def kill(self) -> None:
         if self.channel.closed:
@@ -115,7 +121,7 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def cluster(testbed: Testbed, link: Link, count: int = PEERS) -> Iterator[Cluster]:
-    with network(testbed.router, link, count) as hosts:
+def cluster(testbed: Testbed, links: Sequence[Link]) -> Iterator[Cluster]:
+    with network(testbed.router, links) as hosts:
         with contextlib.closing(Cluster(testbed, hosts)) as opened:
             yield opened

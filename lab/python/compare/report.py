@@ -4,7 +4,6 @@ import json
 from pathlib import Path
 from typing import Any
 
-from compare.figures import common_target, seconds_to_reach
 from compare.setting import SYSTEMS, Failure
 
 Results = dict[str, dict[str, dict[str, dict[str, Any]]]]  # by benchmark, case and system
@@ -12,7 +11,7 @@ Results = dict[str, dict[str, dict[str, dict[str, Any]]]]  # by benchmark, case 
 _TITLES = {
     "rounds": "A round of 16 MiB, in multiples of the bandwidth bound: first, later",
     "headline": "Time spent computing, and bytes sent per parameter and period",
-    "loss": "Time to the same validation loss",
+    "loss": "Validation loss after equal time, and goodput",
 }
 
 
@@ -29,27 +28,17 @@ def load(file: Path) -> Results:
     return results
 
 
-def add_times_to_loss(results: Results) -> None:
-    """Runs are comparable only with the same task, so each task and case has its own target."""
-    for by_system in results.get("loss", {}).values():
-        runs = [run for run in by_system.values() if "failure" not in run]
-        for run in runs:
-            run["target"] = common_target([one["curve"] for one in runs
-                                           if one["task"] == run["task"]])
-            run["seconds"] = seconds_to_reach(run["curve"], run["target"])
-
-
 def tables(results: Results) -> str:
     lines = []
     for benchmark, cases in results.items():
         lines += ["", _TITLES[benchmark], ""]
-        lines += [_row(["", *SYSTEMS]), _row(["--"] * (1 + len(SYSTEMS)))]
-        lines += [_row([case, *(_cell(benchmark, by_system.get(name, {})) for name in SYSTEMS)])
+        lines += [row(["", *SYSTEMS]), row(["--"] * (1 + len(SYSTEMS)))]
+        lines += [row([case, *(_cell(benchmark, by_system.get(name, {})) for name in SYSTEMS)])
                   for case, by_system in sorted(cases.items())]
     return "\n".join(lines)
 
 
-def _row(cells: list[str]) -> str:
+def row(cells: list[str]) -> str:
     return f"| {' | '.join(cells)} |"
 
 
@@ -60,4 +49,6 @@ def _cell(benchmark: str, result: dict[str, Any]) -> str:
         return f"{result['first']:.2f}, {result['later']:.2f}"
     if benchmark == "headline":
         return f"{100 * result['computing']:.1f} %, {result['bytes']:.2f}"
-    return f"{result['seconds']:.0f} s to {result['target']:.3f}"
+    if "goodput" not in result:  # from a version that measured the time to a common loss
+        return ""
+    return f"{result['loss']:.3f}, {100 * result['goodput']:.0f} %"

@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 
 from compare.processes import Channel, Testbed, cluster
-from compare.setting import FP32_BYTES, PEERS, Failure, Link
+from compare.setting import FP32_BYTES, PEERS, Contender, Failure, Fleet, Link
 from compare.system import Seat, System, assemble, start, wait_for_start
 
 _ELEMENTS = 4 * 2**20  # 16 MiB
@@ -18,10 +18,11 @@ _SETTLING_SECONDS = 1.0  # for the first heartbeats and DHT records
 _ENOUGH_SECONDS = 60.0  # after which a slow system is spared the remaining rounds
 
 
-def measure(testbed: Testbed, name: str, link: Link, rounds: int) -> dict[str, Any]:
+def measure(testbed: Testbed, contender: Contender, link: Link, rounds: int) -> dict[str, Any]:
     seconds: list[float] = []
-    with cluster(testbed, link) as hosts:
-        peers, _ = assemble(hosts, name, link, _average_on_demand)
+    fleet = Fleet(links=(link,) * PEERS)
+    with cluster(testbed, fleet.links) as hosts:
+        peers, _ = assemble(hosts, contender, fleet, _average_on_demand)
         time.sleep(_SETTLING_SECONDS)
         while len(seconds) < 2 or (len(seconds) < rounds and sum(seconds) < _ENOUGH_SECONDS):
             start(peers)

@@ -13,12 +13,13 @@ from hivemind.compression import (
 )
 from torch import Tensor
 
-from compare.setting import FP32_BYTES, PEERS, PERIOD, Failure
-from compare.system import Seat, Training
+from compare.setting import FP32_BYTES, PEERS, STEP_SECONDS, Failure
+from compare.system import Seat, Stepper, Training
 
 _MATCHMAKING_SECONDS = 3.0  # the least that it advises; a full group does not wait for it
 # Each call of step() signs and stores a DHT record. At every step, that would overload two cores.
-_STEPS_PER_CALL = 5
+_SECONDS_PER_CALL = 1.0
+_ROUNDS_PER_PERIOD = 4  # step() waits for most of a round, so this aims at a goodput of 80 %
 _CODEBOOK_BYTES = 1024  # a tensor with fewer values is smaller in fp16 than in 8 bits
 
 
@@ -38,29 +39,40 @@ def averager(seat: Seat, elements: int) -> Callable[[Tensor], Tensor]:
     return average
 
 
-def stepper(seat: Seat, training: Training) -> Callable[[], object]:
-    fp32_round = seat.link.all_reduce_seconds(FP32_BYTES * training.parameters)
+def stepper(seat: Seat, training: Training) -> Stepper:
+    fleet, matchmaking = seat.fleet, _matchmaking_seconds(seat)
+    transfer = fleet.all_reduce_seconds(training.parameters)
+    timeout = FP32_BYTES * max(transfer, _MATCHMAKING_SECONDS)  # a round in fp32, on a slow link
+    period = seat.keywords.get("period",
+                               _ROUNDS_PER_PERIOD * (matchmaking + transfer) / fleet.step_seconds)
+    steps_per_call = max(1, round(_SECONDS_PER_CALL * fleet.speeds[seat.rank] / fleet.step_seconds))
     inner = training.optimizer_for(training.model.parameters())
     optimizer = hivemind.Optimizer(
         dht=_open_dht(seat), run_id="compare", verbose=True, optimizer=inner,
-        batch_size_per_step=_STEPS_PER_CALL, target_batch_size=PEERS * PERIOD,
+        batch_size_per_step=steps_per_call, target_batch_size=round(sum(fleet.speeds) * period),
         use_local_updates=True, delay_state_averaging=True,
         state_averaging_compression=SizeAdaptiveCompression(
             _CODEBOOK_BYTES, less=Float16Compression(), greater_equal=Uniform8BitQuantization()),
-        matchmaking_time=_MATCHMAKING_SECONDS, averaging_timeout=1.5 * fp32_round,
-        next_chunk_timeout=fp32_round / 2, averager_opts=_group_options(seat),
+        matchmaking_time=matchmaking, averaging_timeout=1.5 * timeout,
+        next_chunk_timeout=timeout / 2, averager_opts=_group_options(seat),
         # The defaults, 3 s and 10 s, are too long for a period of 6 s.
         tracker_opts={"min_refresh_period": 1.0, "default_refresh_period": 1.0,
                       "max_refresh_period": 2.0})
     if seat.is_replacement:
         optimizer.load_state_from_peers()
-    turns = itertools.cycle([optimizer] + [inner] * (_STEPS_PER_CALL - 1))
-    return lambda: next(turns).step()
+    turns = itertools.cycle([optimizer] + [inner] * (steps_per_call - 1))
+    return Stepper(lambda: next(turns).step())
+
+
+def _matchmaking_seconds(seat: Seat) -> float:
+    """Shorter steps must not make matchmaking cost more of them."""
+    return _MATCHMAKING_SECONDS * min(1.0, seat.fleet.step_seconds / STEP_SECONDS)
 
 
 def _group_options(seat: Seat) -> dict[str, Any]:
-    return {"target_group_size": PEERS, "bandwidth": seat.link.bytes_per_second * 8 / 1e6,
-            "request_timeout": _MATCHMAKING_SECONDS - 1}  # it must be below the matchmaking time
+    return {"target_group_size": len(seat.fleet.links),
+            "bandwidth": seat.fleet.links[seat.rank].bytes_per_second * 8 / 1e6,
+            "request_timeout": _matchmaking_seconds(seat) * 2 / 3}  # it must be shorter
 
 
 def _open_dht(seat: Seat) -> Any:

@@ -11,8 +11,8 @@ import moshpit
 import torch
 from torch import Tensor
 
-from compare.setting import PEERS, PERIOD
-from compare.system import Seat, Training
+from compare.setting import PEERS
+from compare.system import Seat, Stepper, Training
 
 _ENDLESS = 10**6  # steps; the benchmark stops the peers
 
@@ -44,10 +44,17 @@ def averager(seat: Seat, elements: int) -> Callable[[Tensor], Tensor]:
     return lambda vector: torch.from_numpy(peer.average(vector.numpy()).wait().values)
 
 
-def stepper(seat: Seat, training: Training) -> Callable[[], object]:
+def stepper(seat: Seat, training: Training) -> Stepper:
     inner = training.optimizer_for(training.model.parameters())
+    keywords = {"steps": _ENDLESS, "batch_size": training.batch_size,
+                "min_peers": len(seat.fleet.links), **seat.keywords}
     with contextlib.redirect_stderr(InviteReader(seat.announce)):
-        optimizer = moshpit.Optimizer(training.model, inner, mode="outer", period=PERIOD,
-                                      steps=_ENDLESS, batch_size=1, min_peers=PEERS,
-                                      run=seat.contact, listen=f"{seat.address}:0")
-    return optimizer.step
+        optimizer = moshpit.Optimizer(training.model, inner, run=seat.contact,
+                                      listen=f"{seat.address}:0", **keywords)
+
+    def step() -> None:
+        if keywords.get("mode") == "collective":
+            training.agree_on_lr(optimizer.steps_done)
+        optimizer.step()
+
+    return Stepper(step)

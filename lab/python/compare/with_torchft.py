@@ -1,5 +1,6 @@
 """torchft's Streaming DiLoCo over gloo. Its quantization needs a GPU, so it sends fp32."""
 
+import math
 import os
 from datetime import timedelta
 from typing import Any, Callable
@@ -13,14 +14,16 @@ from torchft.local_sgd import DiLoCo
 
 from compare.figures import split_evenly
 from compare.network import INTERFACE
-from compare.setting import FP32_BYTES, PEERS, PERIOD, Failure
-from compare.system import Seat, Training
+from compare.setting import FP32_BYTES, Failure
+from compare.system import Seat, Stepper, Training
 
 _FRAGMENTS = 6
 _LIGHTHOUSE_PORT = 29510
 _HEARTBEAT_TIMEOUT = 2.0  # seconds; the default of 5 keeps the survivors waiting for longer
 _LONG_TIMEOUT = timedelta(minutes=5)  # for a quorum, a state transfer or a round with packet loss
 _ROUNDS_PER_TIMEOUT = 2.5  # after a kill, some survivors wait for the whole timeout of gloo
+_SHORTEST_TIMEOUT = 5.0  # seconds; gloo must also connect within it
+_OVERHEAD = 1.3  # of a round of gloo, over the time of its payload
 
 
 class _Replica:
@@ -28,10 +31,11 @@ class _Replica:
 
     def __init__(self, seat: Seat, gloo_timeout: timedelta) -> None:
         os.environ.update(GLOO_SOCKET_IFNAME=INTERFACE, TORCHFT_USE_OTEL="false")
+        quorum = max(1, len(seat.fleet.links) // 2)
         contact = seat.contact or f"http://{seat.address}:{_LIGHTHOUSE_PORT}"
         if not seat.contact:
             self._lighthouse = LighthouseServer(
-                bind=f"{seat.address}:{_LIGHTHOUSE_PORT}", min_replicas=PEERS - 2,
+                bind=f"{seat.address}:{_LIGHTHOUSE_PORT}", min_replicas=quorum,
                 join_timeout_ms=int(1000 * _LONG_TIMEOUT.total_seconds()),
                 heartbeat_timeout_ms=int(1000 * _HEARTBEAT_TIMEOUT))
             seat.announce(contact)
@@ -39,7 +43,7 @@ class _Replica:
         self.manager: Any = torchft.Manager(
             pg=torchft.ProcessGroupGloo(timeout=gloo_timeout), timeout=_LONG_TIMEOUT,
             quorum_timeout=_LONG_TIMEOUT, state_dict=None, load_state_dict=None,
-            min_replica_size=PEERS - 2, use_async_quorum=False, init_sync=False,
+            min_replica_size=quorum, use_async_quorum=False, init_sync=False,
             rank=0, world_size=1, replica_id=f"replica{seat.rank}", hostname=seat.address,
             store_addr=seat.address, store_port=self._store.port, lighthouse_addr=contact)
 
@@ -57,20 +61,30 @@ def averager(seat: Seat, elements: int) -> Callable[[Tensor], Tensor]:
     return average
 
 
-def stepper(seat: Seat, training: Training) -> Callable[[], object]:
-    round_seconds = seat.link.all_reduce_seconds(FP32_BYTES * training.parameters // _FRAGMENTS)
-    replica = _Replica(seat, timedelta(seconds=_ROUNDS_PER_TIMEOUT * round_seconds))
+def stepper(seat: Seat, training: Training) -> Stepper:
     sizes = [sum(one.numel() for one in layer.parameters()) for layer in training.layers]
+    count = min(_FRAGMENTS, sum(sizes) // max(sizes))  # so that they are about equally large
+    round_seconds = seat.fleet.all_reduce_seconds(FP32_BYTES * training.parameters // count)
+    timeout = max(_ROUNDS_PER_TIMEOUT * round_seconds, _SHORTEST_TIMEOUT)
+    replica = _Replica(seat, timedelta(seconds=timeout))
     fragments = [nn.ModuleList(training.layers[index] for index in indexes)
-                 for indexes in split_evenly(sizes, _FRAGMENTS)]
+                 for indexes in split_evenly(sizes, count)]
     inner = training.optimizer_for(training.model.parameters())
     # With periods this short, a momentum of 0.6 trains better than the paper's 0.9.
-    outer = [torch.optim.SGD(fragment.parameters(), lr=0.7, momentum=0.6, nesterov=True)
-             for fragment in fragments]
-    longest_delay = PERIOD // _FRAGMENTS - 1
-    diloco = DiLoCo(replica.manager, fragments, inner, outer, sync_every=PERIOD,
-                    use_bucketization=True, fragment_sync_delay=longest_delay).__enter__()
+    momentum = seat.keywords.get("outer_momentum", 0.6)
+    outer = [torch.optim.SGD(fragment.parameters(), lr=seat.keywords.get("outer_lr", 0.7),
+                             momentum=momentum, nesterov=momentum > 0) for fragment in fragments]
+    steps = _steps_per_fragment(seat, count, round_seconds)
+    diloco = DiLoCo(replica.manager, fragments, inner, outer, sync_every=count * steps,
+                    use_bucketization=True, fragment_sync_delay=steps - 1).__enter__()
     # Everybody waits while a replacement downloads. So it gets only the global parameters and the
     # outer momentum, and not also a peer's local parameters and inner optimizer.
     replica.manager.register_state_dict_fn("model", lambda _: diloco._restore_parameters(), dict)
-    return lambda: (replica, inner.step())  # the servers live as long as this function
+    return Stepper(lambda: (replica, inner.step()))  # the servers live as long as this function
+
+
+def _steps_per_fragment(seat: Seat, fragments: int, round_seconds: float) -> int:
+    """By default the fewest that hide a round. A slow machine makes fewer, so that nobody waits."""
+    hiding = 1 + math.ceil(_OVERHEAD * round_seconds / seat.fleet.step_seconds)
+    period: int = seat.keywords.get("period", hiding * fragments)
+    return max(1, int(period / fragments * seat.fleet.speeds[seat.rank]))
