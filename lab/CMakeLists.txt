@@ -17,7 +17,9 @@ if(MOSHPIT_TESTS)
   find_package(Python3 COMPONENTS Interpreter REQUIRED)
   add_test(NAME compare_figures COMMAND ${Python3_EXECUTABLE} -m compare.figures_test
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
-  moshpit_stage(lab TESTS compare_figures)
+  add_test(NAME compare_fleet COMMAND ${Python3_EXECUTABLE} -m compare.fleet_test
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
+  moshpit_stage(lab TESTS compare_figures compare_fleet)
 endif()
 
 # Whom `moshpit bench all-reduce` compares with: programs of their own, so that moshpit never links them. Each is built if its library
