@@ -96,6 +96,12 @@ class Sentence {
   std::string operator()(const Declined& declined) const {
     return "I take no part in round " + declined.round.brief();
   }
+  std::string operator()(const Renewal& renewal) const {
+    constexpr const char* deeds[] = {"renews the group", "has renewed the group",
+                                     "searches for a group", "keeps another group"};
+    return fmt::format("{} in step {}", deeds[static_cast<int>(renewal.kind) - 1],
+                       renewal.time.step);
+  }
   std::string operator()(const StepBegun& begun) const {
     return fmt::format("step {} has begun", begun.step);
   }

@@ -132,6 +132,7 @@ Task<> SwarmPeer::join() {
     }
   }
   participant_.averager().observe(*this);
+  if (options_.keeps_groups) participant_.averager().keep_groups();
   if (options_.window > 0) participant_.averager().use_window(options_.window);
 }
 

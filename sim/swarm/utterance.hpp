@@ -34,7 +34,7 @@ struct NoAnswer {};
 using Utterance =
     std::variant<Unreadable, Hello, Refusal, Ping, Pong, Farewell, NoAnswer, DirectoryQuestion,
                  DirectoryAnswer, DirectoryChange, MatchQuestion, MatchAnswer, Assembled,
-                 Withdrawal, Redirection, Declined, StepBegun, ChunkView, PlanQuestion,
+                 Withdrawal, Redirection, Declined, StepBegun, Renewal, ChunkView, PlanQuestion,
                  OffersQuestion, ManifestQuestion, PieceQuestion, PlanAnswer, StateOffers,
                  StateManifest, StatePiece, ShapeNote, ShapeQuestion, Shape, Whereabouts,
                  DialBackQuestion, DialBackAnswer, RollEntry, ReduceNote>;

@@ -32,6 +32,7 @@ StepOutcome outcome_of(StepReport report, WeightedVector vector) {
 Averager::Averager(Network& network, Directory& directory, AveragerOptions options)
     : network_(network),
       directory_(directory),
+      keeps_groups_(options.keeps_groups),
       surveyor_(network, directory, options.run, options.grid, options.largest_group,
                 [this] { return newest_step(); }),
       choice_(surveyor_.at(0), options.largest_group),
@@ -124,8 +125,9 @@ void Averager::begin_step(const StepRequest& request) {
   clock_ = coming_step(request.step);
   step_began_ = network_.loop().now();
   matchmaking_.step_begins(clock_);
-  surveyor_.step_begins();
+  if (!keeps_groups_) surveyor_.step_begins();
   take_standpoint(request.rounds);
+  if (keeps_groups_ && !keeps_group()) surveyor_.step_begins();
 }
 
 void Averager::end_step() {
@@ -135,6 +137,7 @@ void Averager::end_step() {
   const Duration settled = patience_.until_end_of(0) + patience_.share();
   const Duration since = network_.loop().now() - step_began_;
   encounters_.step_ended(key_grid(), choice_.rounds(), since);
+  if (keeps_group()) return;
   surveyor_.step_ended(clock_, std::max(settled - since, patience_.share()), peers_there());
 }
 
@@ -160,6 +163,7 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   report.grid = choice_.grid();
   report.group = std::move(key);
   report.matching = matching;
+  review_group(report);
   if (reviewer_) reviewer_->round_ended(report);
   if (observer_) observer_->round_ended(report, vector);
   co_return report;
@@ -198,6 +202,8 @@ Task<std::optional<Group>> Averager::find_group(RoundTime time) {
   // Without a link to anybody there is nobody to wait for; a newcomer dials first and comes to the
   // next round.
   if (!anybody_there()) co_return std::nullopt;
+  auto renewed = co_await renew_group(time);
+  if (renewed) co_return renewed;
   const bool hosted = co_await find_host(time);
   if (!hosted) patience_.saw_guests();  // this peer is one, where others have room
   if (!hosted) co_return std::nullopt;
@@ -214,7 +220,7 @@ Task<std::optional<Group>> Averager::find_group(RoundTime time) {
 // Where nobody accepts connections, nobody can ask anybody for a group: this peer waits, or goes on
 // to another key (claims.hpp).
 Task<bool> Averager::find_host(RoundTime time) {
-  if (accepts()) co_return true;
+  if (accepts() || (keeps_group() && matchmaking_.expects_host())) co_return true;
   Event over(network_.loop());
   TaskGroup waits(network_.loop());
   host_until_ = network_.loop().now() + patience_left(time.round);
@@ -251,6 +257,7 @@ Search Averager::search_for(RoundTime time) {
   search.time = time;
   search.group_size = key_grid().side();
   search.everybody = choice_.everybody();
+  search.keeps_group = keeps_group();
   search.oldest_digit = claims_.key().oldest_digit();
   search.guests_expected = patience_.expects_guests();
   search.content = content_;
@@ -320,6 +327,7 @@ void Averager::wait_for_guests(RoundTime time) {
 // (grid_key.hpp).
 void Averager::move_on(RoundTime time, const std::optional<Group>& group) {
   note_group(time, group);
+  matchmaking_.kept().keep(keeps_group() ? group : std::nullopt);
   last_round_began_ = network_.loop().now();
   refuge_ = group ? refuge_after(*group) : std::nullopt;
   presence_.reset();
@@ -369,7 +377,7 @@ void Averager::note_group(RoundTime time, const std::optional<Group>& group) {
   } else {
     patience_.saw_nobody(network_.usual_round_trip());
   }
-  surveyor_.first_round(time.step, group ? &*group : nullptr);
+  if (!keeps_group()) surveyor_.first_round(time.step, group ? &*group : nullptr);
 }
 
 void Averager::note_lost(const PeerId& peer, LinkEnd end) {

@@ -58,6 +58,9 @@ struct AveragerOptions {
   Codec change_codec = Codec::fp32;  // and in one that averages changes
   // WeightedVector::tensor_starts of the changes, by fragment.
   std::vector<std::vector<std::size_t>> change_tensor_starts = {};
+  // A run of one group renews it without matchmaking while nobody comes or goes, and keeps the
+  // order of its members. All peers of the run must agree on this.
+  bool keeps_groups = false;
 };
 
 class Averager {
@@ -141,6 +144,8 @@ class Averager {
   std::size_t rounds_kept() const { return all_reduce_.rounds_kept(); }
   std::size_t most_buffered() const { return all_reduce_.most_buffered(); }
   void use_window(std::size_t chunks) { all_reduce_.use_window(chunks); }
+  // Sets AveragerOptions::keeps_groups. Requires: no step has begun.
+  void keep_groups() { keeps_groups_ = true; }
   std::size_t early_questions() const { return matchmaking_.early_questions(); }
   std::string explain() const;
   // Empty while a newcomer looks for one.
@@ -168,6 +173,9 @@ class Averager {
   Task<RoundReport> round(RoundTime time, WeightedVector& vector);
   Task<RoundReport> reduce(std::optional<Group> group, WeightedVector& vector);
   Task<std::optional<Group>> find_group(RoundTime time);
+  bool keeps_group() const { return keeps_groups_ && choice_.is_one_group(); }
+  Task<std::optional<Group>> renew_group(RoundTime time);
+  void review_group(const RoundReport& report);
   Task<> guide(RoundTime time);
   void suggest_those_present();
   void wait_for_guests(RoundTime time);
@@ -193,6 +201,7 @@ class Averager {
 
   Network& network_;
   Directory& directory_;
+  bool keeps_groups_;
   Surveyor surveyor_;
   GridChoice choice_;
   GridKey key_;

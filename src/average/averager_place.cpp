@@ -58,11 +58,13 @@ void Averager::take_standpoint(std::uint32_t rounds) {
   if (claimed && !lost && claims_.stands_for(time)) return;
   claims_.release();
   if (!claimed) refuge_.reset();
+  if (!claimed) matchmaking_.kept().dissolve();
   stand(time, claimed ? claims_.key() : first_key());
 }
 
 // The peer stays under the key that it came to, but goes on where it could find no group.
 void Averager::stand(RoundTime time, const GridKey& key) {
+  if (matchmaking_.kept().is_intact()) return;  // see renew_group()
   ClaimBoard::Stay stay{everybody, patience_for_hosts(time), refuge_};
   if (time.round == 0 && time.step > clock_) stay.room = room();
   claims_.keep(time, key_grid(), key, std::move(stay));
@@ -99,6 +101,7 @@ void Averager::move_to_coming_shape() {
 void Averager::claim_on_coming_shape() {
   choice_.claim_on(coming_shape());
   if (choice_.keeps_key()) return stand(RoundTime{clock_ + 1, 0}, key_);
+  matchmaking_.kept().dissolve();
   refuge_.reset();  // it is a key of the grid before
   claim(choice_.place_on(choice_.claimed(), network_.id()));
 }

@@ -60,6 +60,10 @@ class GridChoice {
   const Known& shape() const { return shape_; }
   Grid grid() const { return grid_for(outlook_); }
   std::uint32_t rounds() const { return rounds_; }
+  // Whether all live peers have room in the group of this step.
+  bool is_one_group() const {
+    return shape_ == one_group_ && outlook_.peers <= shape_->grid.side();
+  }
   // As Search::everybody.
   std::size_t everybody() const;
 

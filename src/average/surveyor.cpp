@@ -13,6 +13,9 @@ namespace {
 // before others, and nothing stood on a roll before.
 constexpr std::uint64_t first_look = 2;
 
+// A kept group makes many steps a second, and does not depend on the agreed grid.
+constexpr Duration between_counts = std::chrono::seconds(1);
+
 // Of those who tell of a shape, so many are asked for it, one after the other.
 constexpr std::size_t tellers_asked = 4;
 // A roster is longer than what patience was measured with.
@@ -75,6 +78,19 @@ void Surveyor::step_ended(std::uint64_t step, Duration settling, double there) {
   if (!book_.follows() || step < std::max(first_look, counts_from_)) return;
   const bool chosen = network_.loop().random().chance(lookers / std::max(there, 1.0));
   if (chosen) tasks_.spawn(look(step, *step_began_, settling));
+}
+
+void Surveyor::count_group(const std::vector<PeerId>& members) {
+  const Time now = network_.loop().now();
+  if (now < next_count_) return;
+  next_count_ = now + between_counts;
+  step_begins();
+  if (members.front() != network_.id()) return;  // one proposal is enough
+  std::vector<MemberNumber> present(members.size());
+  std::ranges::transform(members, present.begin(), member_number);
+  std::ranges::sort(present);
+  auto proposal = book_.proposal(std::move(present), newest_step_());
+  if (proposal) take(*std::move(proposal));
 }
 
 Task<> Surveyor::look(std::uint64_t step, Time began, Duration settling) {

@@ -58,6 +58,8 @@ class Surveyor final : public Service {
   // The step is over. If it falls to this peer to look, it does so after `settling`, when the roll
   // is complete. `there`: about so many peers seem to take part.
   void step_ended(std::uint64_t step, Duration settling, double there);
+  // Replaces the three calls above while the run keeps one group, whose members need no roll.
+  void count_group(const std::vector<PeerId>& members);
 
   Task<Bytes> answer(Contact from, Bytes question) override;
   void hear(const PeerId& from, Bytes message) override;
@@ -79,6 +81,7 @@ class Surveyor final : public Service {
   std::optional<Time> step_began_;
   Duration step_interval_{0};      // between the beginnings of the last two; 0 in the first
   std::uint64_t counts_from_ = 0;  // the first step after which this peer may look
+  Time next_count_{};
   Clock newest_step_;
   std::function<void()> changed_;
   std::function<void(const PeerId&, LinkEnd)> lost_;

@@ -16,6 +16,9 @@ using namespace std::chrono_literals;
 // A machine that trains on all its cores may not run for a while. Whoever is given up for that
 // costs everybody a group.
 constexpr Duration least_patience = 300ms;
+// A member of a kept group that is still in the previous all-reduce asks to be awaited for so long:
+// enough to notice a silent owner and take over its chunks.
+constexpr Duration round_may_last = 3s;
 
 }  // namespace
 
@@ -63,10 +66,13 @@ Task<std::optional<Group>> Matchmaking::find_group(Search search) {
 void Matchmaking::begin(const Search& search, Scope& scope) {
   MOSHPIT_ASSERT(!scope_);
   scope_ = &scope;
-  maker_.emplace(network_.self(), run_, search, now(), network_.loop().random().fork());
+  Search own = search;
+  if (own.keeps_group) own.longest = std::max(own.longest, 2 * round_may_last);
+  maker_.emplace(network_.self(), run_, std::move(own), now(), network_.loop().random().fork());
   for (const auto& asker : early_.take(now(), search.key)) {
     maker_->early_candidate(asker.peer, asker.since);
   }
+  if (search.keeps_group) follow_kept();
   if (search.time.step < newest_step_seen()) maker_->hurry(now());
 }
 
@@ -80,13 +86,14 @@ void Matchmaking::end() {
 // Lets the machine decide and carries out what it wants. True if the search is over.
 bool Matchmaking::proceed() {
   changed_.reset();
+  if (kept_.renewed()) maker_->abandon();
   maker_->tick(now());
   carry_out_all();
   return maker_->over();
 }
 
 std::optional<Group> Matchmaking::group() const {
-  if (!maker_->assembled()) return std::nullopt;
+  if (!maker_->assembled()) return kept_.renewed();
   Group group = maker_->assembled()->group;
   const auto self = std::find_if(group.members.begin(), group.members.end(),
                                  [&](const Contact& member) { return member.id == network_.id(); });
@@ -119,7 +126,55 @@ void Matchmaking::expect_guests(Time until) {
 }
 
 std::string Matchmaking::explain() const {
+  if (kept_.is_waiting()) return "waiting for the members of the previous group";
   return maker_ ? maker_->explain(now()) : "not looking for a group";
+}
+
+// --- the kept group ---
+
+Task<std::optional<Group>> Matchmaking::renew_group(RoundTime time, RenewalTerms terms) {
+  std::vector<PeerId> linked;
+  for (const Contact& peer : network_.connected_peers()) {
+    if (!network_.is_observer(peer.id)) linked.push_back(peer.id);
+  }
+  const Time began = now();
+  // Members that have renewed must not take this peer for silent (reduce/limits.cpp).
+  const Time deadline = began + least_patience + 2 * network_.usual_round_trip();
+  kept_.begin(time, network_.self(), std::move(terms), std::move(linked));
+  follow_kept();
+  while (kept_.is_waiting() && now() < deadline) {
+    changed_.reset();
+    co_await changed_.wait_until(deadline);
+  }
+  kept_.give_up();
+  follow_kept();
+  std::optional<Group> group = kept_.renewed();
+  if (group) group->spread = now() - began;
+  co_return group;
+}
+
+// Sends its messages, and tells a search whom to expect: the DHT shows those peers too late.
+void Matchmaking::follow_kept() {
+  for (const auto& [to, note] : kept_.take_messages()) tell(to, note);
+  changed_.set();
+  if (!searching() || !maker_->search().keeps_group) return;
+  for (const PeerId& peer : kept_.expected()) {
+    if (const auto contact = network_.contact_of(peer)) maker_->candidate(*contact);
+  }
+}
+
+bool Matchmaking::expects_host() const {
+  return std::ranges::any_of(kept_.expected(), [this](const PeerId& peer) {
+    const auto contact = network_.contact_of(peer);
+    return contact && contact->is_host();
+  });
+}
+
+void Matchmaking::hear(const PeerId& from, const Renewal& renewal) {
+  if (network_.is_observer(from)) return;
+  hear_clock(from, renewal.time.step);
+  kept_.hear(from, renewal);
+  follow_kept();
 }
 
 // --- what it wants to say ---
@@ -244,6 +299,7 @@ MatchAnswer Matchmaking::answer_for_another_key(const Contact& from,
   if (!past) early_.remember(now(), question.key, from);
   // To a later round of the same step it comes as soon as it can.
   if (question.time.step > latest.step) answer.remaining = std::max(comes_ - now(), Duration{0});
+  if (!past && kept_.is_averaging()) answer.remaining = std::max(answer.remaining, round_may_last);
   return answer;
 }
 
@@ -284,6 +340,8 @@ void Matchmaking::hear(const PeerId& from, Bytes message) {
 
 // A link is only given up while neither side waits for the other's answer.
 void Matchmaking::disconnected(const PeerId& peer, LinkEnd end) {
+  kept_.disconnected(peer);
+  if (kept_.has_group()) follow_kept();
   if (end == LinkEnd::given_up || !searching()) return;
   maker_->disconnected(now(), peer);
   changed_.set();

@@ -16,6 +16,7 @@
 #include "loop/task.hpp"
 #include "loop/task_group.hpp"
 #include "match/early_questions.hpp"
+#include "match/kept_group.hpp"
 #include "match/matchmaker.hpp"
 #include "match/run_clock.hpp"
 #include "match/search.hpp"
@@ -35,6 +36,12 @@ class Matchmaking final : public Service {
   // Finds a group. Nothing if nobody else came in time: at most Matchmaker::overtime after the
   // patience. Destroying the task takes leave of everybody. One search at a time.
   Task<std::optional<Group>> find_group(Search search);
+
+  // Tries to renew the kept group. If that gives nothing, call find_group() for the same time.
+  Task<std::optional<Group>> renew_group(RoundTime time, RenewalTerms terms);
+  KeptGroup& kept() { return kept_; }
+  // Whether a linked peer that accepts connections is known to be averaging.
+  bool expects_host() const;
 
   // The following four tell of the key of the search under way, and are ignored at other times.
   // Somebody announced itself there.
@@ -93,6 +100,7 @@ class Matchmaking final : public Service {
     return searching() && maker_->search().key == key;
   }
 
+  void follow_kept();
   void carry_out_all();
   void carry_out(const MatchAction& action);
   void tell(const PeerId& to, const MatchNote& note);
@@ -107,6 +115,7 @@ class Matchmaking final : public Service {
   void hear(const PeerId& from, const Redirection& redirection);
   void hear(const PeerId& from, const Declined& declined);
   void hear(const PeerId& from, const StepBegun& begun);
+  void hear(const PeerId& from, const Renewal& renewal);
   void hear_clock(const PeerId& from, std::uint64_t step);
   void advance_clock(std::uint64_t step);
 
@@ -116,6 +125,7 @@ class Matchmaking final : public Service {
   RunId run_;
   std::optional<Matchmaker> maker_;  // of the last search, for which it still answers
   Scope* scope_ = nullptr;           // of the search under way
+  KeptGroup kept_{run_};
   EarlyQuestions early_;
   Time comes_{};
   RunClock clock_;

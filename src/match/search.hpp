@@ -47,6 +47,8 @@ struct Search {
   // The live peers of the run if all of them share this key, otherwise 0. A group of so many does
   // not wait for unknown peers.
   std::size_t everybody = 0;
+  // The group is to be kept (kept_group.hpp). Its members are ordered by id instead of at random.
+  bool keeps_group = false;
 };
 
 }  // namespace moshpit

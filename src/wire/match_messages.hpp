@@ -1,4 +1,4 @@
-// Messages of matchmaking: two questions with one kind of answer, and four one-way notes.
+// Messages of matchmaking: two questions with one kind of answer, and one-way notes.
 //
 // Decoding checks sizes and ranges only; whether an assembled group is one that the receiver may
 // join is checked by is_sound(), which needs to know the receiver. Times that cross the wire are
@@ -83,7 +83,30 @@ struct StepBegun {
   std::uint64_t step = 0;
 };
 
-using MatchNote = std::variant<Assembled, Withdrawal, Redirection, Declined, StepBegun>;
+// What a member brings to a round, as in MatchQuestion.
+struct RenewalTerms {
+  std::uint64_t bandwidth = 0;
+  std::uint64_t content = 0;
+  Bytes note{};
+
+  bool operator==(const RenewalTerms&) const = default;
+};
+
+// What the sender does at `time`, in a run that keeps its group (match/kept_group.hpp).
+struct Renewal {
+  enum class Kind : std::uint8_t {
+    terms = 1,      // renews the group of `round`; `terms` holds exactly its own
+    formed = 2,     // has renewed the group as `round`, with these `terms` of all members
+    searching = 3,  // uses ordinary matchmaking
+    apart = 4,      // keeps a group that the receiver is not in
+  };
+  Kind kind = Kind::searching;
+  RoundTime time;
+  RoundId round{};
+  std::vector<RenewalTerms> terms{};
+};
+
+using MatchNote = std::variant<Assembled, Withdrawal, Redirection, Declined, StepBegun, Renewal>;
 
 // A hash of what all members must agree on. Their order counts, and by what they share out the
 // vector: their bandwidths, and whether they accept connections. And whether they average at all.
