@@ -29,6 +29,11 @@ constexpr std::size_t worth_a_thread = 64 * 1024;
 // Training and rounds come first, but the hashing still gets a tenth of a busy core.
 constexpr int hashing_niceness = 10;
 
+void yield_to_training() {
+  setpriority(PRIO_PROCESS, static_cast<id_t>(syscall(SYS_gettid)),
+              getpriority(PRIO_PROCESS, 0) + hashing_niceness);
+}
+
 Result<Identity> open_identity(const std::string& path) {
   const auto file = typed_path(path);
   if (!file) return file.error();
@@ -99,10 +104,17 @@ Peer::Door::~Door() {
 }
 
 // None is passed over: peers that settled the same steps are to be donors of the same states.
-// Only fragments come so often that training would wait for the hash of the one before.
+// Only fragments come too often for that.
 void Peer::Door::offer(RunState state, Offering offering) {
   const std::lock_guard turn(offering_);
-  if (is_hashing_ && offering == Offering::soon && plan_.fragments > 1) return;
+  if (plan_.fragments > 1) {
+    if (offering == Offering::soon && start_hashing_on_demand()) return defer(std::move(state));
+    hashing_ = {};
+    hash_and_offer(std::move(state), {});
+    const std::lock_guard lock(demanding_);
+    demand_ = {};
+    return;
+  }
   if (hashing_.joinable()) hashing_.join();
   const bool apart = offering == Offering::soon && plan_.elements >= worth_a_thread;
   if (apart && hash_apart(state)) return;
@@ -110,17 +122,54 @@ void Peer::Door::offer(RunState state, Offering offering) {
 }
 
 // False if the system has no thread left.
+bool Peer::Door::start_hashing_on_demand() try {
+  if (hashing_.joinable()) return true;
+  hashing_ = std::jthread([this](const std::stop_token& stop) { hash_on_demand(stop); });
+  return true;
+} catch (const std::system_error&) {
+  return false;
+}
+
+void Peer::Door::defer(RunState state) {
+  offered_.reset();
+  state.more.insert(state.more.begin(), std::exchange(state.values, {}));
+  const auto hash = [this](const RunState& wanted) {
+    const std::lock_guard lock(demanding_);
+    demand_.to_hash = wanted;
+    demanded_.notify_one();
+  };
+  const Donor::Leftovers leftovers =  // are freed here
+      call([&](Participant& one) { return one.defer_state(std::move(state), hash); });
+  if (!leftovers.has_outdated_parts || plan_.elements < SpillFile::smallest_state) return;
+  const std::lock_guard lock(demanding_);
+  demand_.spills = true;
+  demanded_.notify_one();
+}
+
+void Peer::Door::hash_on_demand(const std::stop_token& stop) {
+  yield_to_training();
+  while (!stop.stop_requested()) {
+    std::unique_lock lock(demanding_);
+    demanded_.wait(lock, stop, [this] { return demand_.to_hash || demand_.spills; });
+    std::optional<RunState> state = std::exchange(demand_, {}).to_hash;
+    lock.unlock();
+    if (state) {
+      auto hashed = HashedState::unless_stopped(std::exchange(state->more, {}), {}, stop);
+      if (!hashed) return;
+      call([&](Participant& one) { return one.donor().hashed(*state, *std::move(hashed)); });
+    }
+    if (plan_.elements >= SpillFile::smallest_state) spill_outdated_states(stop);
+  }
+}
+
+// False if the system has no thread left.
 bool Peer::Door::hash_apart(const RunState& state) try {
-  is_hashing_ = true;
   hashing_ = std::jthread([this, state = state](const std::stop_token& stop) mutable {
-    setpriority(PRIO_PROCESS, static_cast<id_t>(syscall(SYS_gettid)),
-                getpriority(PRIO_PROCESS, 0) + hashing_niceness);
+    yield_to_training();
     hash_and_offer(std::move(state), stop);
-    is_hashing_ = false;
   });
   return true;
 } catch (const std::system_error&) {
-  is_hashing_ = false;
   return false;
 }
 

@@ -4,8 +4,10 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -85,6 +87,7 @@ class Peer::Door {
 
   StepHandle average(StepRequest request);
   // Hashes the state and offers it to late peers, after any that is still being hashed.
+  // With fragments, Offering::soon hashes only when a late peer asks.
   void offer(RunState state, Offering offering);
   Invite invite();
   Snapshot snapshot();
@@ -129,6 +132,9 @@ class Peer::Door {
   void begin_rendezvous(const Invite& invite, const Arrival& arrival, const PeerOptions& options);
   Task<> run_step(StepRequest request, StepPromise promise);
   Task<> mirror_clock();
+  bool start_hashing_on_demand();
+  void defer(RunState state);
+  void hash_on_demand(const std::stop_token& stop);
   bool hash_apart(const RunState& state);
   void hash_and_offer(RunState state, const std::stop_token& stop);
   void spill_outdated_states(const std::stop_token& stop);
@@ -154,7 +160,14 @@ class Peer::Door {
   std::optional<TaskGroup> tasks_;
   std::thread thread_;
   std::mutex offering_;
-  std::atomic<bool> is_hashing_ = false;
+  // What hash_on_demand() has to do.
+  struct Demand {
+    std::optional<RunState> to_hash;
+    bool spills = false;
+  };
+  std::mutex demanding_;
+  std::condition_variable_any demanded_;
+  Demand demand_;
   std::optional<HashedState> offered_;  // the latest, for its digests; of whichever thread hashes
   std::jthread hashing_;                // ends while the loop's thread still answers it
 };

@@ -136,6 +136,13 @@ std::optional<DownloadProgress> Participant::download_progress() const {
   return catch_up_->download().progress();
 }
 
+Donor::Leftovers Participant::defer_state(RunState state,
+                                          std::function<void(const RunState&)> hash) {
+  Donor::Leftovers leftovers = donor_.defer(std::move(state), std::move(hash));
+  if (progress_) progress_->note_state(donor_.newest());
+  return leftovers;
+}
+
 std::vector<HashedState> Participant::offer_state(std::uint64_t step, HashedState state,
                                                   double work) {
   std::vector<HashedState> unneeded = donor_.offer(step, std::move(state), work);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -55,6 +56,8 @@ class Participant {
   std::optional<Download> take_unfinished_download();
   // As Donor::offer().
   std::vector<HashedState> offer_state(std::uint64_t step, HashedState state, double work = 0);
+  // As Donor::defer().
+  Donor::Leftovers defer_state(RunState state, std::function<void(const RunState&)> hash);
   std::size_t states_offered() const { return donor_.states(); }
   Donor& donor() { return donor_; }
 

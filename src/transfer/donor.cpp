@@ -39,6 +39,15 @@ constexpr std::size_t waiting_limit = 64;
 constexpr Duration record_renewed = 20s;
 constexpr std::size_t enough_records = 64;
 
+// A late peer waits a second for offers (catch_up.cpp). If hashing takes longer, it asks again.
+constexpr Duration hashing_awaited = 500ms;
+// A state that has stood for so long may be the one that a late peer is getting from other donors.
+constexpr Duration state_rests = 1s;
+
+StateOffer offer_of(const RunState& state, std::uint64_t elements, const Digest& name) {
+  return {state.step, elements, name, state.work};
+}
+
 Bytes encoded_piece(const HashedState& state, std::uint32_t piece) {
   Bytes bytes = encode_piece(piece, state.piece(piece));
   state.done_with(piece);
@@ -51,8 +60,10 @@ Donor::Donor(Network& network, Directory& directory, DirectoryKey key)
     : network_(network),
       directory_(directory),
       key_(key),
+      not_hashing_(network.loop()),
       offers_something_(network.loop()),
       tasks_(network.loop()) {
+  not_hashing_.set();
   network_.serve(Protocol::train, *this);
   tasks_.spawn(announce());
 }
@@ -62,6 +73,55 @@ Donor::~Donor() { network_.stop_serving(Protocol::train); }
 std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state, double work) {
   const Digest name = name_of_state(step, state.elements(), state.digests());
   const StateOffer offer{step, state.elements(), name, work};
+  deferred_.reset();
+  reserved_until_ = {};
+  return add(offer, std::move(state));
+}
+
+Donor::Leftovers Donor::defer(RunState state, std::function<void(const RunState&)> hash) {
+  std::uint64_t elements = 0;
+  for (const Values& part : state.more) elements += part.size();
+  const Digest fingerprint = fingerprint_of_state(state.step, elements, state.more);
+  const StateOffer offer = offer_of(state, elements, fingerprint);
+  std::optional<RunState> replaced;
+  if (deferred_) replaced = std::move(deferred_->state);
+  deferred_ = Deferred{std::move(state), offer, std::move(hash), network_.loop().now()};
+  let_go();
+  offers_something_.set();
+  return {std::move(replaced), std::exchange(unneeded_, {}), !outdated_parts().empty()};
+}
+
+std::vector<HashedState> Donor::hashed(const RunState& state, HashedState content) {
+  const Digest name = name_of_state(state.step, content.elements(), content.digests());
+  const StateOffer offer = offer_of(state, content.elements(), name);
+  reserved_until_ = network_.loop().now() + offer_stands;
+  return add(offer, std::move(content));
+}
+
+// Whether the next late peer needs a newer state than the hashed ones.
+bool Donor::is_behind() const {
+  return deferred_ && !deferred_->is_requested && network_.loop().now() >= reserved_until_;
+}
+
+// A late peer asks all donors at once, so they mostly hash the same step.
+Task<> Donor::hash_for(OffersQuestion question, PeerId newcomer) {
+  const Time now = network_.loop().now();
+  if (question.taken) {
+    const bool is_here = find(*question.taken, newcomer) != nullptr;
+    if (is_here || now < deferred_->since + state_rests) co_return;
+  }
+  if (is_behind() && not_hashing_.is_set()) {
+    let_go();
+    not_hashing_.reset();
+    deferred_->is_requested = true;
+    deferred_->hash(deferred_->state);
+  }
+  const Time deadline = now + hashing_awaited;
+  co_await not_hashing_.wait_until(deadline);
+}
+
+std::vector<HashedState> Donor::add(const StateOffer& offer, HashedState state) {
+  not_hashing_.set();
   const auto same = std::ranges::find(states_, offer, &State::offer);
   if (same != states_.end()) let_go_of(same);
   states_.push_back(State{offer, std::move(state)});
@@ -72,8 +132,10 @@ std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state, dou
 
 std::vector<Values> Donor::outdated_parts() const {
   std::vector<Values> parts;
-  for (std::size_t i = 0; i + 1 < states_.size(); ++i) {
-    for (Values& part : states_[i].content.parts_not_in(states_.back().content)) {
+  for (const State& state : states_) {
+    auto own = deferred_ ? state.content.parts_not_in(deferred_->state.more)
+                         : state.content.parts_not_in(states_.back().content);
+    for (Values& part : own) {
       if (std::ranges::count(parts, part.data(), &Values::data) > 0) continue;
       parts.push_back(std::move(part));
     }
@@ -104,7 +166,8 @@ std::vector<Donor::State>::iterator Donor::let_go_of(std::vector<State>::iterato
 // Of the states before the newest.
 void Donor::let_go() {
   const Time now = network_.loop().now();
-  for (auto state = states_.begin(); state != states_.end() - 1;) {
+  const int current = states_.empty() || is_behind() ? 0 : 1;
+  for (auto state = states_.begin(); state != states_.end() - current;) {
     state = state->needed_until() <= now ? let_go_of(state) : state + 1;
   }
   while (states_.size() > states_kept) let_go_of(least_needed());
@@ -128,7 +191,7 @@ Task<> Donor::announce() {
   co_await offers_something_.wait();  // no deadline: a peer may never offer anything
   while (true) {
     if (network_.loop().random().below(directory_.estimated_peers()) < enough_records) {
-      Bytes value = encode(states_.back().offer);
+      Bytes value = encode(newest());
       co_await directory_.publish(key_, std::move(value), record_stands);
     }
     co_await network_.loop().sleep_for(record_renewed);
@@ -140,7 +203,10 @@ Task<Bytes> Donor::answer(Contact from, Bytes question) {
   if (!asked) co_return Bytes();
   if (const auto* whole = std::get_if<ManifestQuestion>(&*asked))
     co_return manifest(*whole, from.id);
-  if (const auto* any = std::get_if<OffersQuestion>(&*asked)) co_return offers(*any, from.id);
+  if (const auto* any = std::get_if<OffersQuestion>(&*asked)) {
+    if (deferred_) co_await hash_for(*any, from.id);
+    co_return offers(*any, from.id);
+  }
   const auto* part = std::get_if<PieceQuestion>(&*asked);
   if (!part) co_return plan_ ? encode(plan_()) : Bytes();
   const PieceQuestion wanted = *part;
@@ -177,9 +243,10 @@ class Donor::Place {
 // Whoever asks may be about to download the newest, or looks around while a piece of another one is
 // on its way, from whichever donor: over a slow line that takes long.
 Bytes Donor::offers(const OffersQuestion& question, const PeerId& newcomer) {
-  if (states_.empty()) return {};
   if (question.taken) find(*question.taken, newcomer);
   let_go();
+  reserved_until_ = {};
+  if (states_.empty()) return {};
   if (states_.size() == states_kept) let_go_of_idle();
   StateOffers all;
   for (const State& state : states_) all.push_back(state.offer);

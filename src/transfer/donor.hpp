@@ -36,12 +36,23 @@ class Donor final : public Service {
   // loop's thread would hear nobody: it is for the caller's.
   std::vector<HashedState> offer(std::uint64_t step, HashedState state, double work = 0);
 
+  // What defer() leaves to other threads.
+  struct Leftovers {
+    std::optional<RunState> replaced;   // to be freed
+    std::vector<HashedState> unneeded;  // likewise
+    bool has_outdated_parts = false;
+  };
+  // Offers a state without hashing it. When a late peer asks, `hash` is called from the loop, and
+  // must bring the result to hashed() later. Requires: all values are in `state.more`.
+  Leftovers defer(RunState state, std::function<void(const RunState&)> hash);
+  std::vector<HashedState> hashed(const RunState& state, HashedState content);
+
   // What only the states before the newest keep in main memory, and how to move it elsewhere.
   std::vector<Values> outdated_parts() const;
   void replace(const Values& part, const Values& copy);
 
-  // Requires: something was offered.
-  const StateOffer& newest() const { return states_.back().offer; }
+  // Requires: something was offered. A deferred state has its fingerprint for a name.
+  const StateOffer& newest() const { return deferred_ ? deferred_->offer : states_.back().offer; }
 
   // This peer averages, and needs no state any more.
   void is_level(const PeerId& peer);
@@ -69,8 +80,19 @@ class Donor final : public Service {
     Time needed_until() const;
   };
 
+  struct Deferred {
+    RunState state;
+    StateOffer offer;
+    std::function<void(const RunState&)> hash;
+    Time since;
+    bool is_requested = false;  // `hash` was called
+  };
+
   class Place;
 
+  std::vector<HashedState> add(const StateOffer& offer, HashedState state);
+  bool is_behind() const;
+  Task<> hash_for(OffersQuestion question, PeerId newcomer);
   Bytes offers(const OffersQuestion& question, const PeerId& newcomer);
   Bytes manifest(const ManifestQuestion& question, const PeerId& taker);
   Task<Bytes> piece(PeerId to, PieceQuestion question);
@@ -90,6 +112,9 @@ class Donor final : public Service {
   std::function<double()> line_;
   std::vector<State> states_;          // the newest last
   std::vector<HashedState> unneeded_;  // since the last offer
+  std::optional<Deferred> deferred_;
+  Time reserved_until_{};  // the newest hashed state waits for the peer that asked for it
+  Event not_hashing_;
   Turn turn_;
   std::map<PeerId, std::size_t> waiting_;  // pieces, by who waits for them
   Event offers_something_;

@@ -73,10 +73,15 @@ void HashedState::done_with(std::uint64_t piece) const {
 }
 
 std::vector<Values> HashedState::parts_not_in(const HashedState& other) const {
+  std::vector<Values> others;
+  for (const auto& [begin, values] : other.parts_) others.push_back(values);
+  return parts_not_in(others);
+}
+
+std::vector<Values> HashedState::parts_not_in(std::span<const Values> others) const {
   std::vector<Values> own;
   for (const auto& [begin, values] : parts_) {
-    const auto same = other.parts_.find(begin);
-    const bool is_shared = same != other.parts_.end() && same->second.data() == values.data();
+    const bool is_shared = std::ranges::count(others, values.data(), &Values::data) > 0;
     if (!is_shared && !SpillFile::holds(values)) own.push_back(values);
   }
   return own;
@@ -90,6 +95,19 @@ void HashedState::replace(const Values& part, const Values& copy) {
 
 Digest name_of_state(std::uint64_t step, std::uint64_t elements, std::span<const Digest> digests) {
   return Hasher().add(step).add(elements).add(std::as_bytes(digests)).digest();
+}
+
+Digest fingerprint_of_state(std::uint64_t step, std::uint64_t elements,
+                            std::span<const Values> parts) {
+  constexpr std::uint64_t samples = 256;  // several in each fragment, at one cache miss each
+  const std::uint64_t stride = elements / samples + 1;
+  std::vector<float> sample;
+  std::uint64_t at = 0;
+  for (const Values& part : parts) {
+    for (; at < part.size(); at += stride) sample.push_back(part[at]);
+    at -= part.size();
+  }
+  return Hasher().add(step).add(elements).add(std::as_bytes(std::span(sample))).digest();
 }
 
 }  // namespace moshpit

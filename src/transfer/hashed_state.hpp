@@ -38,6 +38,7 @@ class HashedState {
 
   // Its parts that lie in main memory, and that the other state does not share.
   std::vector<Values> parts_not_in(const HashedState& other) const;
+  std::vector<Values> parts_not_in(std::span<const Values> others) const;
   // Requires: `copy` has the values of `part`, which this state may not have.
   void replace(const Values& part, const Values& copy);
 
@@ -54,5 +55,10 @@ class HashedState {
 
 // What a state is called: nobody can give other bytes, another step or another length under it.
 Digest name_of_state(std::uint64_t step, std::uint64_t elements, std::span<const Digest> digests);
+
+// Stands in for the name of a state that is not hashed. It covers a sample of the values, so it
+// shows replicas that have drifted apart, but verifies nothing.
+Digest fingerprint_of_state(std::uint64_t step, std::uint64_t elements,
+                            std::span<const Values> parts);
 
 }  // namespace moshpit
