@@ -85,7 +85,7 @@ void Surveyor::count_group(const std::vector<PeerId>& members) {
   if (now < next_count_) return;
   next_count_ = now + between_counts;
   step_begins();
-  if (members.front() != network_.id()) return;  // one proposal is enough
+  // Every member checks: after a partition, only some of them hold a grid that does not fit.
   std::vector<MemberNumber> present(members.size());
   std::ranges::transform(members, present.begin(), member_number);
   std::ranges::sort(present);
