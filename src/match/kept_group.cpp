@@ -62,12 +62,15 @@ void KeptGroup::answer(const PeerId& to, const Renewal& renewal) {
   if (is_intact_ && keeps_up) messages_.emplace_back(to, Renewal{Renewal::Kind::apart, time_});
 }
 
-// The sender is already averaging, and counts on this peer.
+// The sender is already averaging, and counts on this peer. If it was frozen, its round may be
+// long past.
 void KeptGroup::adopt(const PeerId& from, const Renewal& formed) {
-  const std::optional<Group>& own = renewed_ ? renewed_ : group_;
-  if (formed.time < time_ || (own && own->id == formed.round)) return;
-  const bool fits =
-      phase_ == Phase::searching && is_member(from) && formed.terms.size() == group_->size();
+  const auto is_it = [&](const std::optional<Group>& own) {
+    return own && own->id == formed.round;
+  };
+  if (is_it(renewed_) || is_it(group_) || previous_round_ == formed.round) return;
+  const bool fits = formed.time == time_ && phase_ == Phase::searching && is_member(from) &&
+                    formed.terms.size() == group_->size();
   if (fits && formed.terms[group_->self] == own_ && group_with(formed.terms).id == formed.round) {
     return renew(formed.terms);
   }
@@ -139,6 +142,7 @@ void KeptGroup::renew(std::vector<RenewalTerms> terms) {
 void KeptGroup::keep(std::optional<Group> group) {
   phase_ = Phase::settled;
   renewed_.reset();
+  if (group_) previous_round_ = group_->id;
   group_ = std::move(group);
   dissolve();
   if (!group_) return;

@@ -84,6 +84,7 @@ class KeptGroup {
   Phase phase_ = Phase::settled;
   RenewalTerms own_;
   std::vector<PeerId> linked_;
+  RoundId previous_round_;  // before that of group_
   std::optional<Group> renewed_;
 
   std::optional<Renewal> formed_;  // the latest renewal, for members that have missed it
