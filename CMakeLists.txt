@@ -42,7 +42,7 @@ moshpit_floor(peer LINKS moshpit_average moshpit_transfer)
 moshpit_floor(train LINKS moshpit_peer moshpit_checkpoint)
 # What passes over a whole model while its training stands still.
 moshpit_vectorise(src/average/apply.cpp src/base/norms.cpp src/train/estimates.cpp src/train/outer_optimizer.cpp src/train/slow_momentum.cpp
-                  src/train/moshpit_sgd.cpp src/train/outer_steps.cpp src/train/step_effect.cpp src/train/weighted_mean.cpp)
+                  src/train/moshpit_sgd.cpp src/train/outer_steps.cpp src/train/shadow_model.cpp src/train/step_effect.cpp src/train/weighted_mean.cpp)
 
 add_library(moshpit INTERFACE)
 add_library(moshpit::moshpit ALIAS moshpit)

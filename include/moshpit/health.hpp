@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "moshpit/cadence.hpp"
 #include "moshpit/time.hpp"
 
 namespace moshpit {
@@ -72,6 +73,10 @@ struct PeerHealth {
 
   std::optional<Duration> checkpoint_age;  // nothing if this peer has written no checkpoint
   std::uint64_t checkpoint_step = 0;
+
+  // Only in auto mode, as of the peer's latest averaging step.
+  std::optional<Cadence> cadence{};
+  std::uint64_t position = 0;  // the run's optimizer steps so far
 
   bool operator==(const PeerHealth&) const = default;
 };

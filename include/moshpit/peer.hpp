@@ -89,6 +89,7 @@ struct MemberStatus {
   std::vector<PastLoss> lost;  // whom it lost in its rounds: the last four, the newest last
   // The newest state that it offers to late peers: of which step, and the first bytes of its
   // digest, equal at members that hold the same bytes of the same step. 0: it offers none.
+  // With fragments the digest covers only a sample of the values.
   std::uint64_t state_step = 0;
   std::uint64_t state_digest = 0;
   std::uint64_t data_digest = 0;  // see Peer::publish_data_digest(); 0: it has published none
@@ -129,9 +130,11 @@ struct RunState {
   // Only for offer_state(): these follow `values`, so that a state need not be copied into one
   // vector. What lies in the same memory as in the previous offer is not hashed again.
   std::vector<Values> more{};
+  std::uint64_t position = 0;  // in auto mode: the run's optimizer steps so far
 };
 
-// A state is hashed before it is offered, which takes one to three seconds a gigabyte.
+// A state is hashed before it is offered, which takes one to three seconds a gigabyte. With
+// fragments, `soon` hashes it only when a late peer asks.
 enum class Offering : std::uint8_t {
   now,   // the caller waits for that
   soon,  // another thread hashes; until it is through the state before is kept, and the next waits
@@ -148,6 +151,7 @@ enum class ChunkOutcome : std::uint8_t {
 // opaque. A step without them is a plain weighted mean.
 struct Submission;
 struct Review;
+class Bell;
 
 // What an averaging step starts from.
 struct StepRequest {
@@ -251,6 +255,8 @@ class Peer {
   // every local step. If it is ahead of this peer's own, it is time to begin it too, with the work
   // done so far.
   std::uint64_t newest_step() const;
+  // For a Trainer: it rings when newest_step() has risen. Opaque.
+  Bell& step_bell() const;
 
   // To be called before a computation, with the time until newest_step() is asked again: others who
   // begin an averaging step meanwhile wait for this peer, if they compute for half as long

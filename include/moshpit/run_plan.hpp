@@ -27,6 +27,9 @@ enum class TrainingMode : std::uint8_t {
   moshpit_sgd = 0,  // local steps; the parameters are averaged
   collective = 1,   // gradients of all peers make one large batch, and everybody the same step
   outer = 2,        // local steps; what they changed is averaged and given to an outer optimizer
+  // "auto": local steps; what they changed is averaged in the background, as often as links and
+  // CPUs allow. Leave the period, the codec and the merge rule as plan_for() sets them.
+  automatic = 3,
 };
 
 // What an average does with the local steps that were made while it was on its way.

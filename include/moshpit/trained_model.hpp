@@ -7,6 +7,7 @@
 #include <functional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "moshpit/result.hpp"
 #include "moshpit/run_plan.hpp"
@@ -69,11 +70,19 @@ struct TrainedModel {
   // Tells the model the codec of the run's state, after arranged_as. Returning true has the same
   // effect as setting guards_statistics. Optional.
   std::function<bool(Codec codec)> fit_to_codec = {};
+  // Where the model's own parameters lie, in their order, if all are floats in main memory and do
+  // not overlap; otherwise nothing. Auto mode then uses them until the next callback, instead of
+  // calling fetch and store. Optional.
+  std::function<std::vector<std::span<float>>()> parameters_in_place = {};
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local
 // steps go on beside an averaging step. Grid, name and number of steps are the caller's.
 RunPlan plan_for(const TrainedModel& model, TrainingMode mode);
+
+// An outer plan with the fragments, codec and outer momentum that suit slow links, given its
+// period and its number of parameters (Streaming DiLoCo).
+RunPlan for_slow_links(RunPlan plan);
 
 // The RunPlan::overlap that suits the plan's mode, period, period_time and fragments. Call it after
 // you have set those. An average that is more than a quarter of a period late costs accuracy.
@@ -82,6 +91,7 @@ std::uint32_t usual_overlap(const RunPlan& plan);
 // The RunPlan::steps in which each peer makes so many local steps; in a collective run, all peers
 // together so many of the optimizer's; and in one with a period_time, so many periods. One more
 // hands over what is left. By the plan's mode, period, period_time, fragments and state_every.
+// An auto run makes at most so many, and skips the rest when its local steps are done.
 std::uint64_t steps_for(const RunPlan& plan, std::uint64_t local_steps);
 
 }  // namespace moshpit

@@ -1,6 +1,9 @@
 // Trainer: trains a model together with the other peers of a run, in whichever way the run's plan
-// says. The caller's loop is the same for all three: a batch, its gradients, after_batch().
+// says. The caller's loop is the same in all modes: a batch, its gradients, after_batch().
 //
+//   Auto (automatic): Moshpit SGD, streamed. A thread of the trainer averages a copy of the model,
+//   fragment by fragment, as often as links and CPUs allow. after_batch() hands it the local work
+//   and takes its results. Destroying the trainer waits for the averaging step in progress.
 //   Moshpit SGD (moshpit_sgd): the optimizer makes a local step after each batch; every `period` of
 //   them the parameters, statistics and optimizer states of all peers are averaged, weighted by the
 //   samples behind them ("Moshpit SGD", arXiv 2103.03239, section 3.2).
@@ -24,7 +27,7 @@
 // whatever they made of the parameters meanwhile; a peer that hears that others have begun a step
 // joins it at once with the work it has done, so that a slow device makes fewer steps instead of
 // holding up its group.
-// One thread: the caller's training thread.
+// Call it from one thread: the training thread, on which all callbacks of the model run.
 #pragma once
 
 #include <cstddef>
@@ -42,6 +45,8 @@
 #include "moshpit/trained_model.hpp"
 
 namespace moshpit {
+
+class TrainerWork;
 
 class Trainer {
  public:
@@ -131,6 +136,13 @@ class Trainer {
   // The same clock as a number: averaging steps that this peer has begun or been told of on coming.
   std::uint64_t steps_begun() const;
 
+  // In auto mode: the run's optimizer steps so far, those of its fastest peer. Otherwise 0.
+  std::uint64_t position() const;
+  // In auto mode: what the peers have chosen, once they have made an averaging step.
+  std::optional<Cadence> cadence() const;
+  // Lines for the log: the first cadence with its traffic, and large changes of it.
+  std::vector<std::string> take_news();
+
   std::uint64_t local_steps() const;        // batches of this peer
   std::uint64_t local_steps_given() const;  // of them in what the latest averaging step was given
   // Batches that were skipped because their gradients were not finite, which costs nothing else,
@@ -143,9 +155,8 @@ class Trainer {
   std::vector<std::string> take_warnings();
 
  private:
-  class Work;
-  explicit Trainer(std::unique_ptr<Work> work);
-  std::unique_ptr<Work> work_;
+  explicit Trainer(std::unique_ptr<TrainerWork> work);
+  std::unique_ptr<TrainerWork> work_;
 };
 
 }  // namespace moshpit

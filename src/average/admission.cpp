@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/codec_traits.hpp"
 #include "wire/provenance_messages.hpp"
 
 namespace moshpit {
@@ -20,6 +21,20 @@ std::vector<Provenance> provenances_in(const Group& group) {
     members[i] = decode_provenance(group.notes[i]).value_or(unknown);
   }
   return members;
+}
+
+// Only from the notes, which all members have byte for byte.
+std::optional<Tempo> common_tempo(const std::vector<Provenance>& members) {
+  std::optional<Tempo> common;
+  for (const Provenance& member : members) {
+    if (!member.tempo) continue;
+    if (!common) common = member.tempo;
+    common->costs = combined(common->costs, member.tempo->costs);
+    common->costs.has_company = common->costs.has_company || members.size() > 1;
+    common->codec = std::ranges::min(common->codec, member.tempo->codec, {}, bits_per_value);
+    common->position = std::max(common->position, member.tempo->position);
+  }
+  return common;
 }
 
 bool all_were_averaged(const RoundReport& report) {
@@ -66,6 +81,7 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   const MemberVerdict& verdict = verdict_.members[self_];
   for (double& weight : vector.weights) weight *= verdict.factor;
   own.weight *= verdict.factor;
+  own.tempo = common_tempo(members_);
   own.step_work = verdict_.step_work;
   for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
     own.gauges[gauge].usual = usual_after(members_, verdict_, self_, gauge, rules_.outlier_factor);
@@ -80,6 +96,11 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   if (rules_.what == Averaged::change) compare_replicas(group);
   if (group != nullptr && !group_for_state_) share_buffers(*group);
   note_warnings(group);
+}
+
+std::optional<Codec> Admission::codec() const {
+  const std::optional<Tempo>& tempo = review_.provenance.tempo;
+  return tempo && submission_.provenance.tempo ? std::optional(tempo->codec) : std::nullopt;
 }
 
 // The members of a group that is in line count their work alike from here on.

@@ -22,6 +22,7 @@ class Admission final : public Reviewer {
 
   Bytes note() const override;
   void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;
+  std::optional<Codec> codec() const override;
   void round_ended(const RoundReport& report) override;
 
   // After the last round: its group, if replicas differ there and a member brought a good state.

@@ -52,7 +52,6 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
 
 Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
   reviewer_ = reviewer;
-  if (request.unhurried) patience_.works_for(Duration{0});  // nobody trains between such steps
   begin_step(request);
   Travel& travel = travel_of(request.what);
   WeightedVector vector = prepare(request, travel);
@@ -62,6 +61,7 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
     const RoundTime time{clock_, i};
     auto round_report = co_await round(time, vector);
     report.rounds.push_back(std::move(round_report));
+    if (sets_residuals_aside()) travel.debts[request.fragment].set_aside(vector);
     if (request.keep_each_round) kept.push_back(vector.values);
   }
   const Time schedule_ends = step_began_ + patience_.until_end_of(choice_.rounds() - 1);
@@ -75,6 +75,10 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
   outcome.values_after_round = std::move(kept);
   co_return outcome;
 }
+
+// On a full grid, the groups of a later round have equal inputs. With a few bits a value, their own
+// residuals would make their results differ by as much as the step moves the model.
+bool Averager::sets_residuals_aside() const { return reviewer_ && reviewer_->codec(); }
 
 // Whoever is cut off averages no faster than it did with the others: it is to be where they are
 // when it is back, and neither to carry the run's clock away nor to end the run alone. Peers that
@@ -119,6 +123,7 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
 
 void Averager::begin_step(const StepRequest& request) {
   MOSHPIT_ASSERT(!under_way_);
+  if (request.unhurried) patience_.works_for(Duration{0});  // nobody trains between such steps
   under_way_ = true;
   waited_ = Duration{0};
   encounters_.step_begins();
@@ -179,6 +184,7 @@ Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& v
     content_ = content;
     co_return report_of_agreement(*group, vector, alone.ended);
   }
+  if (reviewer_ && reviewer_->codec()) all_reduce_.use(*reviewer_->codec());
   const RoundLimits limits = all_reduce_.limits(*group, vector.values.size());
   auto report = co_await all_reduce_.reduce(*std::move(group), vector, limits);
   report.deadline = limits.round;

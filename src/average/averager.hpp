@@ -165,6 +165,7 @@ class Averager {
   WeightedVector prepare(StepRequest& request, Travel& travel);
   void take_standpoint(std::uint32_t rounds);
   void end_step();
+  bool sets_residuals_aside() const;
   void move_to_coming_shape();
   void claim_on_coming_shape();
   void claim(std::optional<std::uint64_t> place);

@@ -2,7 +2,10 @@
 // step, from notes that the members of the group exchange when it forms. One thread: the loop's.
 #pragma once
 
+#include <optional>
+
 #include "base/bytes.hpp"
+#include "moshpit/codec.hpp"
 #include "moshpit/grid.hpp"
 #include "moshpit/report.hpp"
 #include "reduce/weighted_vector.hpp"
@@ -17,6 +20,8 @@ class Reviewer {
   virtual Bytes note() const = 0;
   // Called before the all-reduce, and may change the vector. `group` is null if nobody came.
   virtual void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) = 0;
+  // The lossy codec that this group has agreed on, in place of the run's lossy one.
+  virtual std::optional<Codec> codec() const { return std::nullopt; }
   virtual void round_ended(const RoundReport& report) = 0;
 };
 

@@ -17,17 +17,34 @@ struct Range {
   std::uint64_t size() const { return end - begin; }
 };
 
+// Whether the peers share an anchor, and average how far their local steps have moved away from it.
+// Auto mode is outer mode with a learning rate of 1 and without momentum.
+inline bool has_anchor(TrainingMode mode) {
+  return mode == TrainingMode::outer || mode == TrainingMode::automatic;
+}
+
+// Of the state: the anchor, and in outer mode its momentum.
+inline std::uint64_t values_per_parameter(const RunPlan& plan) {
+  return plan.mode == TrainingMode::outer ? 2 : 1;
+}
+
+// Whether checks go beside changes, instead of having steps of their own.
+inline bool is_streamed(const RunPlan& plan) {
+  return plan.fragments > 1 || plan.mode == TrainingMode::automatic;
+}
+
 // One of plan.fragments nearly equal ranges of so many values.
 inline Range share_of(const RunPlan& plan, std::uint64_t length, std::uint64_t fragment) {
   return {length * fragment / plan.fragments, length * (fragment + 1) / plan.fragments};
 }
 
-// Of the vector that a step averages. In an outer run the first fragment has all buffers.
+// Of the vector that a step averages. With an anchor, the first fragment has all buffers.
 inline std::uint64_t length_of(const RunPlan& plan, Averaged what, std::uint32_t fragment) {
   const std::uint64_t parameters = share_of(plan, plan.changes, fragment).size();
   if (what == Averaged::change) return parameters;
-  if (plan.mode != TrainingMode::outer) return share_of(plan, plan.elements, fragment).size();
-  return fragment > 0 ? 2 * parameters : plan.elements - 2 * (plan.changes - parameters);
+  if (!has_anchor(plan.mode)) return share_of(plan, plan.elements, fragment).size();
+  const std::uint64_t each = values_per_parameter(plan);
+  return fragment > 0 ? each * parameters : plan.elements - each * (plan.changes - parameters);
 }
 
 // How many of the steps from 1 to `step` average this fragment.
@@ -41,9 +58,14 @@ inline std::uint64_t local_steps_until(const RunPlan& plan, std::uint64_t steps)
          share_of(plan, plan.period, steps % plan.fragments).begin;
 }
 
+// The optimizer steps of an auto run; 0 if it has no end.
+inline std::uint64_t last_position(const RunPlan& plan) {
+  return plan.steps > 0 ? (plan.steps + plan.fragments - 2) / plan.fragments : 0;
+}
+
 // How many of the steps from 1 to `step` take in work. The others compare replicas.
 inline std::uint64_t steps_of_work(const RunPlan& plan, std::uint64_t step) {
-  const bool has_checks = plan.mode != TrainingMode::moshpit_sgd && plan.fragments == 1;
+  const bool has_checks = plan.mode != TrainingMode::moshpit_sgd && !is_streamed(plan);
   return has_checks && plan.state_every > 1 ? step - step / plan.state_every : step;
 }
 

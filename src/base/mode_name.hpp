@@ -6,6 +6,7 @@
 namespace moshpit {
 
 inline const char* name_of(TrainingMode mode) {
+  if (mode == TrainingMode::automatic) return "auto";
   if (mode == TrainingMode::moshpit_sgd) return "moshpit-sgd";
   return mode == TrainingMode::collective ? "collective" : "outer";
 }

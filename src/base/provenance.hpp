@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/costs.hpp"
 #include "moshpit/values.hpp"
 
 namespace moshpit {
@@ -36,6 +37,13 @@ inline constexpr std::size_t estimates_gauge = 2;  // buffers and optimizer stat
 
 inline constexpr std::size_t optimizer_settings_limit = 200;
 
+// What the peers of an auto run tell each other. Each round combines it over the group.
+struct Tempo {
+  Costs costs;
+  Codec codec = Codec::int1;   // for this step; the group takes the coarsest
+  std::uint64_t position = 0;  // the run's optimizer steps; the group takes the most
+};
+
 struct Provenance {
   bool has_state = true;  // false: the model is none of the run's
   double work = 0;        // the samples that the state was trained on
@@ -52,6 +60,7 @@ struct Provenance {
   bool is_mean = false;       // an earlier round has replaced the contribution
   bool brings_state = false;  // it can give its state to members whose replicas differ
   bool saw_apart = false;     // it has seen such members in this step, or heard of them
+  std::optional<Tempo> tempo{};
 };
 
 struct Submission {
@@ -76,6 +85,8 @@ struct Review {
   Values state;              // the group's state, if it was averaged beside a change
   Values buffers;  // the group's mean, if they were averaged without the rest of the state
   std::vector<TrainingWarning> warnings;
+  Duration round_trip{0};      // this peer's usual one
+  double bandwidth_limit = 0;  // this peer's, in bytes a second; 0: none
 };
 
 }  // namespace moshpit

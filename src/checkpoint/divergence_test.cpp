@@ -300,10 +300,10 @@ TEST_F(CheckpointDivergence, Version2HoldsTheLongestLayout) {
   EXPECT_TRUE(load_checkpoint(file(1)).value() == checkpoint);
   std::string line;
   std::getline(std::ifstream(file(1)), line);
-  EXPECT_EQ(line, "moshpit checkpoint 3");
+  EXPECT_EQ(line, "moshpit checkpoint 4");
   std::fstream(file(1)) << "moshpit checkpoint 2";
   EXPECT_TRUE(load_checkpoint(file(1)).ok());
-  std::fstream(file(1)) << "moshpit checkpoint 4";
+  std::fstream(file(1)) << "moshpit checkpoint 5";
   EXPECT_NE(load_checkpoint(file(1)).error().message().find("newer version"), std::string::npos);
 }
 

@@ -6,7 +6,7 @@ namespace moshpit {
 
 Averaged averaged_at(const RunPlan& plan, std::uint64_t step) {
   if (plan.mode == TrainingMode::moshpit_sgd || is_closing(plan, step)) return Averaged::state;
-  return plan.fragments == 1 && is_check(plan, step) ? Averaged::state : Averaged::change;
+  return !is_streamed(plan) && is_check(plan, step) ? Averaged::state : Averaged::change;
 }
 
 std::uint32_t fragment_at(const RunPlan& plan, std::uint64_t step) {

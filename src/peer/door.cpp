@@ -180,7 +180,7 @@ void Peer::Door::hash_and_offer(RunState state, const std::stop_token& stop) {
   offered_ = hashed;
   // What comes back is freed here.
   call([&](Participant& participant) {
-    return participant.offer_state(state.step, *std::move(hashed), state.work);
+    return participant.offer_state(state.step, *std::move(hashed), state.work, state.position);
   });
   if (plan_.elements >= SpillFile::smallest_state) spill_outdated_states(stop);
 }
@@ -232,6 +232,7 @@ Task<> Peer::Door::mirror_clock() {
   Averager& averager = participant_->averager();
   while (true) {
     newest_step_ = averager.newest_step();
+    step_bell_.ring();
     const Time later = loop_.loop().now() + clock_wait;
     co_await averager.await_newer_step(newest_step_, later);
   }

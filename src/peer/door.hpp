@@ -21,6 +21,7 @@
 #include "moshpit/peer.hpp"
 #include "net/identity.hpp"
 #include "net/tcp_transport.hpp"
+#include "peer/bell.hpp"
 #include "peer/notice_board.hpp"
 #include "peer/participant.hpp"
 #include "peer/rendezvous.hpp"
@@ -92,6 +93,7 @@ class Peer::Door {
   Invite invite();
   Snapshot snapshot();
   std::uint64_t newest_step() const { return newest_step_; }
+  Bell& step_bell() { return step_bell_; }
   NoticeBoard& notices() { return notices_; }
   const PeerId& id() const { return identity_.id(); }
   const RunId& run_id() const { return access_.run; }
@@ -149,6 +151,7 @@ class Peer::Door {
   bool missed_meeting_port_ = false;  // because another process had it
   std::mutex downloading_;
   NoticeBoard notices_;
+  Bell step_bell_;
   std::atomic<std::uint64_t> newest_step_{0};
   std::atomic<bool> averages_{false};  // a step is under way
   std::atomic<bool> has_left_{false};

@@ -73,6 +73,9 @@ void HealthLog::step_ended(const StepOutcome& outcome, bool has_company) {
     if (recent_.size() > PeerHealth::recent_rounds) recent_.pop_front();
   }
   steps_apart_ = ends_in_agreement(outcome) ? 0 : steps_apart_ + 1;
+  if (!outcome.review || !outcome.review->provenance.tempo) return;
+  cadence_ = cadence_for(outcome.review->provenance.tempo->costs);
+  position_ = outcome.review->provenance.tempo->position;
 }
 
 void HealthLog::checkpoint_saved(std::uint64_t step, Time now) {
@@ -99,6 +102,8 @@ PeerHealth HealthLog::health(Time now) const {
   health.awaited.resize(std::min(health.awaited.size(), PeerHealth::most_listed));
   if (checkpoint_time_) health.checkpoint_age = now - *checkpoint_time_;
   health.checkpoint_step = checkpoint_step_;
+  health.cadence = cadence_;
+  health.position = position_;
   return health;
 }
 

@@ -35,6 +35,8 @@ class HealthLog {
   std::uint64_t steps_apart_ = 0;
   std::optional<Time> checkpoint_time_;
   std::uint64_t checkpoint_step_ = 0;
+  std::optional<Cadence> cadence_;
+  std::uint64_t position_ = 0;
 };
 
 }  // namespace moshpit

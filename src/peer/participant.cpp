@@ -61,6 +61,7 @@ void Participant::become_member(RunPlan plan) {
   options.state_codec = nothing_but_states ? plan.codec : plan.state_codec;
   options.change_codec = plan.codec;
   options.change_tensor_starts = tensor_starts_of_changes(plan);
+  options.keeps_groups = plan.mode == TrainingMode::automatic;
   averager_.emplace(network_, directory_, std::move(options));
   plan_ = std::move(plan);
   progress_.emplace(network_, directory_, run_, *plan_, *averager_, name_);
@@ -144,8 +145,8 @@ Donor::Leftovers Participant::defer_state(RunState state,
 }
 
 std::vector<HashedState> Participant::offer_state(std::uint64_t step, HashedState state,
-                                                  double work) {
-  std::vector<HashedState> unneeded = donor_.offer(step, std::move(state), work);
+                                                  double work, std::uint64_t position) {
+  std::vector<HashedState> unneeded = donor_.offer(step, std::move(state), work, position);
   if (progress_) progress_->note_state(donor_.newest());
   return unneeded;
 }
@@ -236,7 +237,10 @@ Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
     const auto report = co_await averager_->average_state_in(group, state);
     admission.state_averaged(report, std::move(state.values));
   }
-  outcome.review = std::make_shared<const Review>(admission.review());
+  Review review = admission.review();
+  review.round_trip = network_.usual_round_trip();
+  review.bandwidth_limit = network_.line_limit();
+  outcome.review = std::make_shared<const Review>(std::move(review));
   co_return outcome;
 }
 

@@ -55,7 +55,8 @@ class Participant {
   // the caller's thread to free. Requires: none is under way.
   std::optional<Download> take_unfinished_download();
   // As Donor::offer().
-  std::vector<HashedState> offer_state(std::uint64_t step, HashedState state, double work = 0);
+  std::vector<HashedState> offer_state(std::uint64_t step, HashedState state, double work = 0,
+                                       std::uint64_t position = 0);
   // As Donor::defer().
   Donor::Leftovers defer_state(RunState state, std::function<void(const RunState&)> hash);
   std::size_t states_offered() const { return donor_.states(); }

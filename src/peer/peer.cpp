@@ -160,6 +160,7 @@ bool Peer::started_the_run() const { return door_->started_the_run(); }
 Invite Peer::invite() const { return door_->invite(); }
 Snapshot Peer::snapshot() const { return door_->snapshot(); }
 std::uint64_t Peer::newest_step() const { return door_->newest_step(); }
+Bell& Peer::step_bell() const { return door_->step_bell(); }
 std::vector<Notice> Peer::poll_notices() { return door_->notices().take(); }
 std::vector<PartitionNotice> Peer::poll_partitions() { return door_->notices().take_partitions(); }
 std::uint64_t Peer::notices_dropped() const { return door_->notices().dropped(); }

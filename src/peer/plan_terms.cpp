@@ -7,6 +7,7 @@
 
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "base/mode_name.hpp"
 
 namespace moshpit {
 namespace {
@@ -14,14 +15,13 @@ namespace {
 using PlanTerms = std::map<std::string, std::string>;
 
 PlanTerms fields_of(const RunPlan& plan) {
-  constexpr std::array modes{"moshpit-sgd", "collective", "outer"};
   constexpr std::array merge_rules{"auto", "add", "replace"};
   const auto text = [](const auto& value) { return fmt::format("{}", value); };
   const bool adapts = plan.largest_group > 0;
   return {
       {"the model", "'" + plan.model + "'"},
       {"the number of averaging steps", text(plan.steps)},
-      {"mode", modes.at(static_cast<std::size_t>(plan.mode))},
+      {"mode", name_of(plan.mode)},
       {"grid",
        adapts ? fmt::format("adaptive (groups of {})", plan.largest_group) : plan.grid.text()},
       {"rounds", text(plan.rounds)},

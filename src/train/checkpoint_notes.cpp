@@ -29,25 +29,37 @@ double noted_amount(const Checkpoint& checkpoint, std::string_view name) {
   return amount > 0 && std::isfinite(amount) ? amount : 0;
 }
 
-CheckpointSource checkpoint_of(Training& training, std::span<const float> attachments) {
+std::uint64_t position_in(const Checkpoint& checkpoint) {
+  constexpr double largest = 0x1p53;
+  return static_cast<std::uint64_t>(std::min(noted_amount(checkpoint, position_note), largest));
+}
+
+CheckpointSource empty_checkpoint(const Training& training) {
   CheckpointSource source;
+  source.head.notes.emplace_back(work_note, fmt::format("{}", training.work()));
+  source.head.notes.emplace_back(parameters_note, std::to_string(training.parameters()));
+  return source;
+}
+
+void add_section(CheckpointSource& source, const char* name, ValueStream values) {
+  source.head.sections.push_back({name, {}});
+  source.streams.push_back(std::move(values));
+}
+
+CheckpointSource checkpoint_of(Training& training, std::span<const float> attachments) {
+  CheckpointSource source = empty_checkpoint(training);
   auto& notes = source.head.notes;
-  const auto add_section = [&](const char* name, ValueStream values) {
-    source.head.sections.push_back({name, {}});
-    source.streams.push_back(std::move(values));
-  };
   source.has_failed = [&] { return training.has_failed(); };
   source.head.local_steps = training.local_steps();
-  notes.emplace_back(work_note, fmt::format("{}", training.work()));
-  notes.emplace_back(parameters_note, std::to_string(training.parameters()));
-  add_section(state_section, [&](const ValueSink& sink) { training.read_state(sink); });
-  if (!attachments.empty()) add_section(attachments_section, stream_of(attachments));
+  add_section(source, state_section, [&](const ValueSink& sink) { training.read_state(sink); });
+  if (!attachments.empty()) add_section(source, attachments_section, stream_of(attachments));
   const PartialPeriod period = training.partial_period();
   if (period.steps == 0 && period.samples == 0) return source;
   notes.emplace_back(period_steps_note, std::to_string(period.steps));
   if (period.samples == 0) return source;
   notes.emplace_back(period_samples_note, fmt::format("{}", period.samples));
-  add_section(local_section, [&](const ValueSink& sink) { training.read_parameters(sink); });
+  add_section(source, local_section,
+              [&](const ValueSink& sink) { training.read_parameters(sink); });
   return source;
 }
 

@@ -27,4 +27,12 @@ PartialPeriod partial_period_in(const Checkpoint& checkpoint);
 // The parameters that belong to it; empty if there are none, or if they are not finite.
 std::span<const float> local_parameters_in(const Checkpoint& checkpoint);
 
+// The optimizer steps of an auto run; 0 in other modes.
+inline constexpr const char* position_note = "position";
+std::uint64_t position_in(const Checkpoint& checkpoint);
+
+// With the notes that all modes have, and no section.
+CheckpointSource empty_checkpoint(const Training& training);
+void add_section(CheckpointSource& source, const char* name, ValueStream values);
+
 }  // namespace moshpit

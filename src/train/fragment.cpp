@@ -13,10 +13,11 @@ namespace {
 StateParts<Range> ranges_of(const RunPlan& plan, const TrainedModel& model, std::uint32_t index) {
   const std::uint64_t parameters = model.parameters.size();
   const std::uint64_t buffers_end = parameters + model.statistics.size();
-  if (plan.mode == TrainingMode::outer) {
+  if (has_anchor(plan.mode)) {
     const Range own = share_of(plan, parameters, index);
+    const Range momentum = plan.mode == TrainingMode::outer ? own : Range();
     return {own, Range{index == 0 ? parameters : buffers_end, buffers_end},
-            Range{buffers_end + own.begin, buffers_end + own.end}};
+            Range{buffers_end + momentum.begin, buffers_end + momentum.end}};
   }
   const auto parameters_among = [&](std::uint64_t values) {
     const auto product = __extension__ static_cast<unsigned __int128>(values) * parameters;
@@ -53,7 +54,7 @@ TrainedModel view_of(const RunPlan& plan, const TrainedModel& model, std::uint32
     return values.subspan(range.begin - first, range.size());
   };
   const std::span<float> optimizer_state =
-      plan.mode == TrainingMode::outer
+      has_anchor(plan.mode)
           ? cut(model.optimizer_state, share_of(plan, model.optimizer_state.size(), index), 0)
           : cut(model.optimizer_state, ranges[2],
                 model.parameters.size() + model.statistics.size());
@@ -71,7 +72,7 @@ decltype(Fragment::mode) mode_of(const RunPlan& plan, const TrainedModel& model,
                                  std::uint64_t step) {
   static_assert(Mode<MoshpitSgd> && Mode<CollectiveBatch> && Mode<OuterSteps>);
   if (plan.mode == TrainingMode::collective) return CollectiveBatch(plan, model);
-  if (plan.mode == TrainingMode::outer) return OuterSteps(plan, model);
+  if (has_anchor(plan.mode)) return OuterSteps(plan, model);
   return MoshpitSgd(plan, model, step);
 }
 

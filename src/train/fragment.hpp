@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <variant>
 
@@ -27,8 +28,9 @@ struct Fragment {
   TrainedModel model;        // its spans are those of the fragment, but for the gradients
   std::variant<MoshpitSgd, CollectiveBatch, OuterSteps> mode;
   Lineage lineage{};
-  LocalWork waiting{};              // for a step that takes it in
-  std::uint64_t steps_in_vain = 0;  // that did not take it in
+  std::optional<Magnitude> update{};  // the latest one that was measured
+  LocalWork waiting{};                // for a step that takes it in
+  std::uint64_t steps_in_vain = 0;    // that did not take it in
   // Steps that others made without this peer, less those that it has made alone since.
   std::uint64_t steps_lacking = 0;
   bool all_agreed = false;  // its latest step found nothing to average, and nothing changed since

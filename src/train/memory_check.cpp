@@ -58,7 +58,8 @@ std::uint64_t least_memory(const RunPlan& plan, std::uint64_t parameters) {
   const std::uint64_t averaged = averages_state ? plan.elements : parameters;
   const std::uint64_t kept = averages_state && plan.fragments == 1 ? parameters : plan.elements;
   const std::uint64_t residual = plan.codec == Codec::fp32 ? 0 : averaged / 2;
-  return kept + residual + (parameters + averaged) / plan.fragments;
+  const std::uint64_t shadow = plan.mode == TrainingMode::automatic ? parameters : 0;
+  return kept + shadow + residual + (parameters + averaged) / plan.fragments;
 }
 
 }  // namespace

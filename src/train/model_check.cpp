@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/codec_traits.hpp"
+#include "base/fragments.hpp"
 #include "train/memory_check.hpp"
 
 namespace moshpit {
@@ -57,13 +59,14 @@ std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model)
   }
   const bool nothing_but_states = plan.mode == TrainingMode::moshpit_sgd;
   const Codec codec = codec_of_state(plan);
-  if (codec == Codec::int4) {
+  if (is_for_changes_only(codec)) {
     return Error(ErrorCode::incompatible,
-                 "int4 is too coarse for the parameters, which moshpit-sgd mode averages: start "
-                 "the run in outer or collective mode, or with the codec bf16.");
+                 std::string(name_of(codec)) +
+                     " is too coarse for the parameters, which moshpit-sgd mode averages: start "
+                     "the run in outer or collective mode, or with the codec bf16.");
   }
   const bool keeps_range = codec == Codec::fp32 || codec == Codec::bf16;
-  const bool travels = plan.mode != TrainingMode::outer && !model.optimizer_state.empty();
+  const bool travels = !has_anchor(plan.mode) && !model.optimizer_state.empty();
   if (model.divides_by_state && travels && !keeps_range) {
     return Error(ErrorCode::incompatible,
                  "The optimizer's second moments (as in Adam) underflow to zero in " +

@@ -14,6 +14,9 @@ OuterOptimizer::OuterOptimizer(std::span<const float> parameters, double rate, d
       rate_(rate),
       momentum_(momentum) {}
 
+OuterOptimizer::OuterOptimizer(std::span<const float> parameters)
+    : anchor_(std::vector<float>(parameters.begin(), parameters.end())) {}
+
 std::span<float> OuterOptimizer::anchor_to_change() { return unshared(anchor_); }
 std::span<float> OuterOptimizer::velocity_to_change() { return unshared(velocity_); }
 
@@ -25,6 +28,7 @@ void OuterOptimizer::change(std::span<const float> parameters, std::span<float> 
 void OuterOptimizer::take(const StepOutcome& outcome, bool lone, std::span<const float> given,
                           std::span<float> parameters, bool replaces) {
   MOSHPIT_ASSERT(parameters.size() == anchor_.size() && given.size() == anchor_.size());
+  if (velocity_.empty()) return take_plainly(outcome, lone, given, parameters, replaces);
   const std::span<float> anchor = anchor_to_change();
   const std::span<float> velocities = velocity_to_change();
   for_each_element(outcome, 0, anchor_.size(), [&](std::size_t i, ChunkOutcome chunk) {
@@ -37,6 +41,30 @@ void OuterOptimizer::take(const StepOutcome& outcome, bool lone, std::span<const
     velocities[i] = static_cast<float>(velocity);
     anchor[i] = static_cast<float>(anchor[i] - rate_ * (mean + momentum_ * velocity));
     parameters[i] = anchor[i] + work;
+  });
+}
+
+// Late peers may hold the old anchor, so one pass writes the new one beside it. The parameters of a
+// lone peer stay as they are, to the bit.
+void OuterOptimizer::take_plainly(const StepOutcome& outcome, bool lone,
+                                  std::span<const float> given, std::span<float> parameters,
+                                  bool replaces) {
+  const std::span<const float> old = anchor_;
+  const std::span<const float> means = outcome.values;
+  const float share_of_work = replaces ? 0 : 1;
+  anchor_ = Values::written(old.size(), {}, [&](std::span<float> anchor) {
+    for_each_element(outcome, 0, old.size(), [=](std::size_t i, ChunkOutcome chunk) {
+      const float moved = parameters[i] - old[i];
+      if (chunk == ChunkOutcome::kept) {
+        const float own = given[i] + moved == 0 ? parameters[i] : old[i] - given[i];
+        anchor[i] = lone ? own : old[i];
+        return;
+      }
+      const float work =
+          chunk == ChunkOutcome::left_out ? moved : share_of_work * (given[i] + moved);
+      anchor[i] = old[i] - means[i];
+      parameters[i] = anchor[i] + work;
+    });
   });
 }
 

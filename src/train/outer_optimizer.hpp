@@ -17,6 +17,8 @@ namespace moshpit {
 class OuterOptimizer {
  public:
   OuterOptimizer(std::span<const float> parameters, double rate, double momentum);
+  // One that moves the anchor by the mean change, and has no velocity.
+  explicit OuterOptimizer(std::span<const float> parameters);
 
   // Late peers may hold these. A change then goes into a copy.
   const Values& anchor() const { return anchor_; }
@@ -36,10 +38,13 @@ class OuterOptimizer {
             std::span<float> parameters, bool replaces);
 
  private:
+  void take_plainly(const StepOutcome& outcome, bool lone, std::span<const float> given,
+                    std::span<float> parameters, bool replaces);
+
   Values anchor_;
   Values velocity_;
-  double rate_;
-  double momentum_;
+  double rate_ = 1;
+  double momentum_ = 0;
 };
 
 }  // namespace moshpit

@@ -7,6 +7,14 @@
 
 namespace moshpit {
 
+StepOutcome all_averaged(const Values& mean) {
+  StepOutcome whole;
+  whole.values = mean;
+  whole.chunks = {ChunkOutcome::averaged};
+  whole.chunk_elements = mean.size();
+  return whole;
+}
+
 bool replaced_everything(const StepOutcome& outcome) {
   return std::ranges::find(outcome.chunks, ChunkOutcome::kept) == outcome.chunks.end();
 }

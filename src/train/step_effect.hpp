@@ -9,6 +9,9 @@
 
 namespace moshpit {
 
+// The outcome of a step in which all values became this mean.
+StepOutcome all_averaged(const Values& mean);
+
 // Of all chunks.
 bool replaced_everything(const StepOutcome& outcome);
 bool replaced_nothing(const StepOutcome& outcome);

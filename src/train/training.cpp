@@ -36,10 +36,8 @@ void zero_unless_finite(std::span<float> values) {
 
 std::vector<Fragment> fragments_of(const RunPlan& plan, const TrainedModel& model,
                                    std::uint64_t step) {
-  const std::size_t shared =
-      plan.mode == TrainingMode::outer ? model.parameters.size() : model.optimizer_state.size();
   MOSHPIT_ASSERT(model.gradients.size() == model.parameters.size());
-  MOSHPIT_ASSERT(model.parameters.size() + model.statistics.size() + shared == plan.elements);
+  MOSHPIT_ASSERT(plan_for(model, plan.mode).elements == plan.elements);
   std::vector<Fragment> fragments;
   for (std::uint32_t i = 0; i < plan.fragments; ++i) {
     fragments.push_back(make_fragment(plan, model, i, step));
@@ -81,12 +79,20 @@ void Training::add_batch(double samples) {
     for (Fragment& fragment : fragments_) fragment.waiting += {samples, 1};
     return;
   }
+  skip_batch();
+}
+
+void Training::skip_batch() {
   ++dropped_;
   warnings_.add({"batch",
                  "A batch had NaN or infinite gradients and was skipped. If most batches do, "
                  "training has diverged: lower the learning rate."});
   model_.fetch(model_.statistics);
   repair_buffers();
+}
+
+void Training::add_work(std::uint32_t fragment, LocalWork work) {
+  fragments_[fragment].waiting += work;
 }
 
 // Requires: they are fetched.
@@ -222,11 +228,34 @@ Submission Training::submit(StepUnderWay& step) {
   return submission;
 }
 
+// Healthy peers may train different parts of a model, such as different experts. So a fragment's
+// update is judged together with the latest ones of the other fragments. A peer with nothing new
+// repeats its latest norm, which is still a measure for the others.
+Magnitude Training::update_of_model(Fragment& fragment) {
+  const Magnitude own = update_of(fragment, fragment.waiting);
+  if (fragments_.size() == 1) return own;
+  if (own.norm != 0) fragment.update = own;
+  Magnitude whole;
+  for (const Fragment& one : fragments_) {
+    const Magnitude part = one.update.value_or(Magnitude());
+    whole = {std::hypot(whole.norm, part.norm), std::max(whole.scale, part.scale)};
+  }
+  return whole;
+}
+
+void Training::measure_first_updates() {
+  for (Fragment& other : fragments_) {
+    if (other.update) continue;
+    other.model.fetch(other.model.parameters);
+    other.update = update_of(other, other.waiting);
+  }
+}
+
 // Nothing if a value is not finite.
 std::optional<Provenance> Training::measure(const StepUnderWay& step) {
   Fragment& fragment = fragment_of(step);
   const auto [parameters, buffers, optimizer_state] = state_of(fragment);
-  const Magnitude of_update = step.takes_work ? update_of(fragment, fragment.waiting) : Magnitude();
+  const Magnitude of_update = step.takes_work ? update_of_model(fragment) : Magnitude();
   Magnitude of_estimates;
   if (step.what == Averaged::state || is_check(plan_, step.number)) {
     of_estimates.norm = std::hypot(norm_of(buffers), norm_of(optimizer_state));
@@ -245,6 +274,7 @@ std::optional<Provenance> Training::measure(const StepUnderWay& step) {
 // Makes sure that all that the step is given is finite.
 Provenance Training::inspect(const StepUnderWay& step) {
   Fragment& fragment = fragment_of(step);
+  if (fragments_.size() > 1 && fragment.waiting.batches > 0) measure_first_updates();
   fetch_state(fragment.model);
   if (!fragment.model.statistics.empty()) {
     repair_buffers();

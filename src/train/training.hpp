@@ -4,6 +4,7 @@
 // model's memory is read and changed only inside these functions.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -42,6 +43,16 @@ class Training {
   // The gradients of a batch lie in the model. With a local way to train, its optimizer makes a
   // step. Requires: samples >= 0.
   void add_batch(double samples);
+  // A batch had gradients that are not finite.
+  void skip_batch();
+  // Local steps that were made elsewhere have changed the fragment's parameters.
+  void add_work(std::uint32_t fragment, LocalWork work);
+
+  // Only in auto mode: the run's optimizer steps, which never fall.
+  std::uint64_t position() const { return position_; }
+  void reach(std::uint64_t position) { position_ = std::max(position_, position); }
+  // Nobody makes the steps that are left before the last one, so this peer does not lack them.
+  void skip_to_last_step() { steps_begun_ = std::max(steps_begun_, plan_.steps - 1); }
 
   // Whether an averaging step is to begin. Never while one is under way.
   bool is_due(const Run& run) const;
@@ -90,6 +101,8 @@ class Training {
   // way, plan.elements values.
   void load_state(std::span<const float> state, std::uint64_t step, Standing standing,
                   double work = 0);
+  // False if the local work that no group has judged yet is plainly broken.
+  bool has_sound_work();
   // What state() lacks of the current period, and the reverse, for right after load_state().
   PartialPeriod partial_period();
   void read_parameters(const ValueSink& sink);
@@ -130,6 +143,8 @@ class Training {
   double work_until(std::uint64_t step) const;
   double part_of_period(const Run& run) const;
 
+  void measure_first_updates();
+  Magnitude update_of_model(Fragment& fragment);
   std::optional<Provenance> measure(const StepUnderWay& step);
   Provenance inspect(const StepUnderWay& step);
   Submission submit(StepUnderWay& step);
@@ -160,6 +175,7 @@ class Training {
   Values snapshot_;  // what the latest step was given
   std::optional<Values> settled_;
   std::uint64_t steps_begun_;
+  std::uint64_t position_ = 0;
   Time began_;  // the latest step
   std::uint64_t local_steps_ = 0;
   std::uint64_t local_steps_given_ = 0;

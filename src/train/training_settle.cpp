@@ -13,14 +13,6 @@ namespace {
 // A few local steps do no harm, however short the period is.
 constexpr std::uint64_t harmless_lateness = 4;
 
-StepOutcome all_averaged(const Values& mean) {
-  StepOutcome whole;
-  whole.values = mean;
-  whole.chunks = {ChunkOutcome::averaged};
-  whole.chunk_elements = mean.size();
-  return whole;
-}
-
 Values overwritten(const Values& values, std::size_t first, const Values& part) {
   return Values::written(values.size(), {}, [&](std::span<float> out) {
     std::ranges::copy(values, out.begin());
@@ -218,6 +210,7 @@ void Training::discard_work() {
     fetch_state(fragment.model);
     std::visit([](auto& mode) { mode.discard_work(); }, fragment.mode);
     store_state(fragment.model);
+    fragment.update.reset();
     fragment.waiting = {};
     fragment.steps_in_vain = 0;
     fragment.all_agreed = false;

@@ -129,18 +129,23 @@ std::vector<Values> Training::state_to_offer() {
   return parts;
 }
 
+bool Training::has_sound_work() {
+  return std::ranges::none_of(fragments_, [this](Fragment& fragment) {
+    fragment.model.fetch(fragment.model.parameters);
+    return fragment.lineage.is_far_out(update_of(fragment, work_in_no_average(fragment)),
+                                       plan_.outlier_factor);
+  });
+}
+
 // A period whose averaging step is under way is complete, and is averaged again after a resume.
 PartialPeriod Training::partial_period() {
   if (!makes_local_steps()) return {};
   PartialPeriod period;
   period.steps = under_way_ && under_way_->takes_work ? plan_.period : steps_since_;
   if (!has_replicas()) return period;
-  for (Fragment& fragment : fragments_) {
-    fragment.model.fetch(fragment.model.parameters);
-    if (!all_finite(fragment.model.parameters)) return {};
-    const LocalWork work = work_in_no_average(fragment);
-    if (fragment.lineage.is_far_out(update_of(fragment, work), plan_.outlier_factor)) return {};
-    period.samples = std::max(period.samples, work.samples);
+  if (!has_sound_work()) return {};
+  for (const Fragment& fragment : fragments_) {
+    period.samples = std::max(period.samples, work_in_no_average(fragment).samples);
   }
   return period.samples > 0 ? period : PartialPeriod();
 }
@@ -169,6 +174,7 @@ void Training::continue_period(const PartialPeriod& period, std::span<const floa
 void Training::take_up(const RunState& downloaded) {
   load_state(std::span(downloaded.values).first(plan_.elements), downloaded.step, Standing::level,
              downloaded.work);
+  reach(downloaded.position);
 }
 
 void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing,

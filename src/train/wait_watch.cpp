@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <utility>
 
-#include "moshpit/codec.hpp"
+#include "base/codec_traits.hpp"
 
 namespace moshpit {
 namespace {
@@ -18,29 +18,6 @@ constexpr double computing_per_waiting = 9;
 // A shorter run needs no advice, and one failure or late peer must not decide.
 constexpr Duration shortest_window = std::chrono::seconds(60);
 constexpr std::uint64_t fewest_periods = 3;
-
-double bits_per_value(Codec codec) {
-  constexpr double of_int8 = 8.0625;
-  constexpr double of_int4 = 4.25;
-  if (codec == Codec::int4) return of_int4;
-  if (codec == Codec::int8) return of_int8;
-  return codec == Codec::fp32 ? 32 : 16;
-}
-
-std::string longer_period(const RunPlan& plan, double factor) {
-  if (plan.mode == TrainingMode::collective) {
-    return fmt::format("a target batch of {:.0f} samples (now {:.0f})",
-                       std::ceil(factor * plan.target_batch), plan.target_batch);
-  }
-  if (plan.period_time > Duration{0}) {
-    const double period = seconds(plan.period_time);
-    return fmt::format("a period time of {:.0f} s (now {:g})", std::ceil(factor * period), period);
-  }
-  const std::string period = fmt::format("a period of {:.0f} local steps (now {})",
-                                         std::ceil(factor * plan.period), plan.period);
-  if (plan.overlap == 0) return period;
-  return fmt::format("{} and an overlap of {:.0f}", period, std::ceil(factor * plan.overlap));
-}
 
 }  // namespace
 
@@ -63,26 +40,26 @@ std::optional<std::string> WaitWatch::note(const RunPlan& plan, const StepReport
   return has_advised_ ? std::optional(advice(plan, window)) : std::nullopt;
 }
 
-// An averaging step takes as long whatever the period is. The part of it that overlaps with
-// training grows with the period, and so does the waiting that is acceptable.
+// A longer period would end the waiting too, but can train worse than one machine. A collective
+// run may need its exact large batch, so it is also told what would help within its mode.
 std::string WaitWatch::advice(const RunPlan& plan, const Window& window) {
   const double waited = seconds(window.waited);
+  const std::string advice = fmt::format(
+      "This peer spends {:.0f} % of its time waiting for averaging steps. Start the run in auto "
+      "mode, which averages in the background as often as the links allow.",
+      100 * waited / seconds(window.elapsed));
+  if (plan.mode != TrainingMode::collective) return advice;
   const double computing = seconds(std::max(window.elapsed - window.waited, Duration{1}));
   const double acceptable = computing / computing_per_waiting;
   const double averaging = seconds(window.averaging);
-  std::string remedy = longer_period(plan, averaging / (averaging - waited + acceptable));
-  const Codec smallest = plan.mode == TrainingMode::moshpit_sgd ? Codec::bf16 : Codec::int4;
+  const double factor = averaging / (averaging - waited + acceptable);
   const double saved =
-      seconds(window.sending) * (1 - bits_per_value(smallest) / bits_per_value(plan.codec));
-  if (waited - saved <= acceptable) {
-    remedy = fmt::format("the codec {}, or with {}", name_of(smallest), remedy);
-  } else if (saved > 0) {
-    remedy += fmt::format(". With the codec {}, less would do", name_of(smallest));
-  }
+      seconds(window.sending) * (1 - bits_per_value(Codec::int4) / bits_per_value(plan.codec));
   return fmt::format(
-      "This peer spends {:.0f} % of its time waiting for averaging steps. To cut that to a tenth, "
-      "start the run with {}.",
-      100 * waited / seconds(window.elapsed), remedy);
+      "{} In collective mode, {}a target batch of {:.0f} samples (now {:.0f}) would cut the "
+      "waiting to a tenth.",
+      advice, waited - saved <= acceptable ? "the codec int4 or " : "",
+      std::ceil(factor * plan.target_batch), plan.target_batch);
 }
 
 }  // namespace moshpit

@@ -46,29 +46,21 @@ class WatchedRun {
   Time now_{};
 };
 
-TEST(WaitWatch, NamesThePeriodAndTheCodecOnce) {
+TEST(WaitWatch, RecommendsAutoModeOnce) {
   WatchedRun run(TrainingMode::outer);
   EXPECT_EQ(run.train(100, {.averaging = 3.9, .sending = 3.9}),
-            "This peer spends 39 % of its time waiting for averaging steps. To cut that to a "
-            "tenth, start the run with the codec int4, or with a period of 176 local steps (now "
-            "30).\n");
+            "This peer spends 39 % of its time waiting for averaging steps. Start the run in auto "
+            "mode, which averages in the background as often as the links allow.\n");
 }
 
-TEST(WaitWatch, NamesNoCodecThatWouldNotHelp) {
+TEST(WaitWatch, NamesATargetBatchAndOnlyACodecThatWouldHelp) {
+  const Pace pace{.averaging = 3.9, .sending = 3.9};
+  const std::string batch =
+      "a target batch of 585 samples (now 100) would cut the waiting to a tenth.\n";
   WatchedRun small(TrainingMode::collective, Codec::int4);
-  EXPECT_TRUE(small.train(100, {.averaging = 3.9, .sending = 3.9})
-                  .ends_with("run with a target batch of 585 samples (now 100).\n"));
-  WatchedRun far(TrainingMode::moshpit_sgd);
-  EXPECT_TRUE(far.train(100, {.averaging = 3.9, .sending = 1})
-                  .ends_with("(now 30). With the codec bf16, less would do.\n"));
-}
-
-TEST(WaitWatch, ThePeriodThatItNamesEndsTheWaiting) {
-  WatchedRun run(TrainingMode::outer, Codec::int4, 5);
-  EXPECT_TRUE(run.train(100, {.averaging = 4.9, .overlapped = 1})
-                  .ends_with("a period of 89 local steps (now 30) and an overlap of 15.\n"));
-  WatchedRun advised(TrainingMode::outer, Codec::int4, 15);
-  EXPECT_EQ(advised.train(100, {.computing = 17.8, .averaging = 4.9, .overlapped = 3}), "");
+  EXPECT_TRUE(small.train(100, pace).ends_with("In collective mode, " + batch));
+  WatchedRun large(TrainingMode::collective);
+  EXPECT_TRUE(large.train(100, pace).ends_with("the codec int4 or " + batch));
 }
 
 TEST(WaitWatch, IsSilentAboutLittleWaitingOneStallAndShortRuns) {

@@ -45,7 +45,7 @@ constexpr Duration hashing_awaited = 500ms;
 constexpr Duration state_rests = 1s;
 
 StateOffer offer_of(const RunState& state, std::uint64_t elements, const Digest& name) {
-  return {state.step, elements, name, state.work};
+  return {state.step, elements, name, state.work, state.position};
 }
 
 Bytes encoded_piece(const HashedState& state, std::uint32_t piece) {
@@ -70,9 +70,10 @@ Donor::Donor(Network& network, Directory& directory, DirectoryKey key)
 
 Donor::~Donor() { network_.stop_serving(Protocol::train); }
 
-std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state, double work) {
+std::vector<HashedState> Donor::offer(std::uint64_t step, HashedState state, double work,
+                                      std::uint64_t position) {
   const Digest name = name_of_state(step, state.elements(), state.digests());
-  const StateOffer offer{step, state.elements(), name, work};
+  const StateOffer offer{step, state.elements(), name, work, position};
   deferred_.reset();
   reserved_until_ = {};
   return add(offer, std::move(state));

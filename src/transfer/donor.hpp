@@ -34,7 +34,8 @@ class Donor final : public Service {
   void offer_plan(std::function<PlanAnswer()> plan) { plan_ = std::move(plan); }
   // Answers with those that nobody needs any more. To free gigabytes takes a second, in which the
   // loop's thread would hear nobody: it is for the caller's.
-  std::vector<HashedState> offer(std::uint64_t step, HashedState state, double work = 0);
+  std::vector<HashedState> offer(std::uint64_t step, HashedState state, double work = 0,
+                                 std::uint64_t position = 0);
 
   // What defer() leaves to other threads.
   struct Leftovers {

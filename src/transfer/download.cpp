@@ -361,7 +361,11 @@ bool Download::was_dropped(const PeerId& id) const {
 RunState Download::take() {
   MOSHPIT_ASSERT(complete() && !here_.empty());
   here_.clear();
-  return {choice_->state.step, std::exchange(content_, {}).values(), choice_->state.work};
+  return {choice_->state.step,
+          std::exchange(content_, {}).values(),
+          choice_->state.work,
+          {},
+          choice_->state.position};
 }
 
 // Bytes a second.

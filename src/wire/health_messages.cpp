@@ -65,6 +65,23 @@ void read_other_peers(const wire::PeerHealth& message, PeerHealth& health) {
   }
 }
 
+void write_cadence(const Cadence& cadence, wire::Cadence& message) {
+  message.set_period(to_microseconds(cadence.period));
+  message.set_local_step(to_microseconds(cadence.local_step));
+  message.set_codec(static_cast<std::uint32_t>(cadence.codec));
+  message.set_limit(static_cast<std::uint32_t>(cadence.limit));
+  message.set_bytes_per_second(cadence.bytes_per_second);
+}
+
+std::optional<Cadence> read_cadence(const wire::Cadence& message) {
+  const auto codec = codec_numbered(message.codec());
+  if (!codec || message.limit() > static_cast<std::uint32_t>(CadenceLimit::alone)) {
+    return std::nullopt;
+  }
+  return Cadence{from_microseconds(message.period()), from_microseconds(message.local_step()),
+                 *codec, static_cast<CadenceLimit>(message.limit()), message.bytes_per_second()};
+}
+
 }  // namespace
 
 Bytes encode(const PeerHealth& health) {
@@ -85,6 +102,8 @@ Bytes encode(const PeerHealth& health) {
     message.mutable_checkpoint()->set_age(to_microseconds(*health.checkpoint_age));
     message.mutable_checkpoint()->set_step(health.checkpoint_step);
   }
+  if (health.cadence) write_cadence(*health.cadence, *message.mutable_cadence());
+  message.set_position(health.position);
   while (message.ByteSizeLong() > health_size_limit && message.unreached_size() > 0) {
     message.mutable_unreached()->RemoveLast();
   }
@@ -114,6 +133,8 @@ std::optional<PeerHealth> decode_health(ByteView bytes) {
     health.checkpoint_age = from_microseconds(message.checkpoint().age());
     health.checkpoint_step = message.checkpoint().step();
   }
+  if (message.has_cadence()) health.cadence = read_cadence(message.cadence());
+  health.position = message.position();
   return health;
 }
 

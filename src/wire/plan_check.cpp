@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/codec_traits.hpp"
 #include "base/fragments.hpp"
 #include "wire/train_messages.hpp"
 
@@ -50,10 +51,11 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
         "averaging step can have at most " +
         std::to_string(rounds_limit) + " rounds.");
   }
-  if (plan.state_codec == Codec::int4) {
+  if (is_for_changes_only(plan.state_codec)) {
     return impossible(
-        "int4 is too coarse for parameters and optimizer state: set state_codec to fp32 or bf16, "
-        "and use int4 as the codec.");
+        std::string(name_of(plan.state_codec)) +
+        " is too coarse for parameters and optimizer state: set state_codec to fp32 or bf16, "
+        "and use this one as the codec.");
   }
   if (!(plan.slow_momentum >= 0 && plan.slow_momentum < 1)) {
     return impossible("The slow momentum (SlowMo) must be at least 0 and less than 1.");
@@ -76,6 +78,18 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
   return std::nullopt;
 }
 
+std::optional<Error> problem_with_auto(const RunPlan& plan) {
+  const bool is_preset = plan.period == 1 && plan.period_time == Duration{0} &&
+                         plan.codec == Codec::int8 && plan.merge == MergeRule::add &&
+                         plan.slow_momentum == 0 && plan.outer_rate == 1 &&
+                         plan.outer_momentum == 0 && plan.overlap > 0;
+  if (plan.mode != TrainingMode::automatic || is_preset) return std::nullopt;
+  return impossible(
+      "Auto mode chooses its period, codec and merge rule, always overlaps averaging with "
+      "training, and has no outer optimizer or slow momentum: leave these settings out, or use "
+      "outer or moshpit-sgd mode.");
+}
+
 std::optional<Error> problem_with_fragments(const RunPlan& plan) {
   if (plan.fragments == 1) return std::nullopt;
   if (plan.mode == TrainingMode::collective) {
@@ -84,9 +98,11 @@ std::optional<Error> problem_with_fragments(const RunPlan& plan) {
         "mode, or leave fragments at 1.");
   }
   const bool is_outer = plan.mode == TrainingMode::outer;
-  std::uint64_t most =
-      std::min<std::uint64_t>(fragments_limit, is_outer ? plan.changes : plan.elements);
-  if (plan.period_time == Duration{0}) most = std::min<std::uint64_t>(most, plan.period);
+  std::uint64_t most = std::min<std::uint64_t>(
+      fragments_limit, has_anchor(plan.mode) ? plan.changes : plan.elements);
+  if (plan.period_time == Duration{0} && plan.mode != TrainingMode::automatic) {
+    most = std::min<std::uint64_t>(most, plan.period);
+  }
   if (plan.fragments == 0 || plan.fragments > most) {
     return impossible("This run can have 1 to " + std::to_string(most) + " fragments, not " +
                       std::to_string(plan.fragments) +
@@ -116,6 +132,7 @@ std::optional<Error> problem_with(const RunPlan& plan) {
   }
   if (auto problem = problem_with_words(plan)) return problem;
   if (auto problem = problem_with_training(plan)) return problem;
+  if (auto problem = problem_with_auto(plan)) return problem;
   if (auto problem = problem_with_fragments(plan)) return problem;
   if (const auto length = length_of(plan, Averaged::state, 0); length > step_elements_limit) {
     return impossible("One averaging step can send at most " + std::to_string(step_elements_limit) +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/codec_traits.hpp"
 #include "provenance.pb.h"
 #include "wire/common.hpp"
 
@@ -21,6 +22,33 @@ bool is_well_formed(const wire::Provenance& message) {
          std::ranges::all_of(message.gauges(), is_amount) &&
          (message.sketch().empty() || message.sketch_size() == static_cast<int>(Sketch().size())) &&
          std::ranges::all_of(message.sketch(), is_finite);
+}
+
+constexpr std::array sent_costs{&Costs::local_step, &Costs::copying, &Costs::computing,
+                                &Costs::latency,    &Costs::sending, &Costs::bytes};
+
+void write_tempo(const Tempo& tempo, wire::Tempo& message) {
+  for (const auto cost : sent_costs) message.add_costs(static_cast<float>(tempo.costs.*cost));
+  message.set_codec(static_cast<std::uint32_t>(tempo.codec));
+  message.set_position(tempo.position);
+}
+
+// The bounds keep a cadence within the range of its integers.
+std::optional<Tempo> read_tempo(const wire::Tempo& message) {
+  constexpr double most_seconds = 1e6;
+  constexpr double most_bytes = 1e15;
+  const auto codec = codec_numbered(message.codec());
+  if (!codec || !is_for_changes_only(*codec) || message.costs_size() != std::ssize(sent_costs) ||
+      !std::ranges::all_of(message.costs(), is_amount)) {
+    return std::nullopt;
+  }
+  Tempo tempo{{}, *codec, message.position()};
+  int next = 0;
+  for (const auto cost : sent_costs) {
+    const double most = cost == &Costs::bytes ? most_bytes : most_seconds;
+    tempo.costs.*cost = std::min<double>(message.costs(next++), most);
+  }
+  return tempo;
 }
 
 }  // namespace
@@ -46,6 +74,7 @@ Bytes encode(const Provenance& provenance) {
   message.set_brings_state(provenance.brings_state);
   message.set_saw_apart(provenance.saw_apart);
   message.set_is_check(provenance.is_check);
+  if (provenance.tempo) write_tempo(*provenance.tempo, *message.mutable_tempo());
   return serialise(message);
 }
 
@@ -75,6 +104,7 @@ std::optional<Provenance> decode_provenance(ByteView bytes) {
   provenance.brings_state = message.brings_state();
   provenance.saw_apart = message.saw_apart();
   provenance.is_check = message.is_check();
+  provenance.tempo = read_tempo(message.tempo());
   return provenance;
 }
 

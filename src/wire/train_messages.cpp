@@ -46,6 +46,7 @@ void write(const StateOffer& offer, wire::StateOffer& message) {
   message.set_elements(offer.elements);
   message.set_state(to_wire(offer.state));
   message.set_work(offer.work);
+  message.set_position(offer.position);
 }
 
 std::optional<StateOffer> offer_from_wire(const wire::StateOffer& message) {
@@ -54,7 +55,7 @@ std::optional<StateOffer> offer_from_wire(const wire::StateOffer& message) {
                      message.elements() <= state_elements_limit && message.work() >= 0 &&
                      std::isfinite(message.work());
   if (!state || !sound) return std::nullopt;
-  return StateOffer{message.step(), message.elements(), *state, message.work()};
+  return StateOffer{message.step(), message.elements(), *state, message.work(), message.position()};
 }
 
 std::optional<PastLoss> loss_from_wire(const wire::PastLoss& message) {
@@ -70,6 +71,7 @@ std::optional<TrainingMode> mode_numbered(std::uint32_t number) {
     case TrainingMode::moshpit_sgd:
     case TrainingMode::collective:
     case TrainingMode::outer:
+    case TrainingMode::automatic:
       return mode;
   }
   return std::nullopt;

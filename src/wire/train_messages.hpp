@@ -23,6 +23,7 @@ struct StateOffer {
   std::uint64_t elements = 0;  // 1 to state_elements_limit
   Digest state{};   // SHA-256 of step, elements and the digests of the pieces: it names the state
   double work = 0;  // the samples that it was trained on
+  std::uint64_t position = 0;  // RunState::position
 
   bool operator==(const StateOffer&) const = default;
 };

@@ -1,0 +1,86 @@
+#include "base/costs.hpp"
+
+#include <algorithm>
+
+#include "base/codec_traits.hpp"
+
+namespace moshpit {
+namespace {
+
+// The shares of the time that averaging may take. The rest of the link is for downloads, data
+// loaders and other programs.
+constexpr double share_of_link = 0.8;
+constexpr double share_of_training_thread = 0.07;
+constexpr double share_of_another_core = 0.3;
+// Seconds. Messages cost CPU time that is not measured, however small the model is.
+constexpr double least_period = 0.05;
+// An early average is worth more than a precise one, so more bits may take only this share.
+constexpr double share_for_precision = 0.25;
+// A lone peer averages only to keep the state for late peers fresh, and spends so many times less.
+constexpr double lone_thrift = 8;
+
+struct PeriodBound {
+  double seconds = 0;
+  CadenceLimit limit = CadenceLimit::local_steps;
+};
+
+PeriodBound tighter(PeriodBound one, PeriodBound other) {
+  return other.seconds > one.seconds ? other : one;
+}
+
+PeriodBound bound_of_machines(const Costs& costs) {
+  const double busy =
+      std::max(costs.copying / share_of_training_thread, costs.computing / share_of_another_core);
+  const double cpu = std::max(least_period, costs.has_company ? busy : lone_thrift * busy);
+  return tighter({costs.local_step, CadenceLimit::local_steps}, {cpu, CadenceLimit::cpu});
+}
+
+Codec codec_for(const Costs& costs) {
+  const double spare =
+      share_for_precision * std::max(bound_of_machines(costs).seconds, costs.latency);
+  for (const Codec codec : {Codec::int4, Codec::int2}) {
+    if (costs.sending > 0 && costs.sending * bits_per_value(codec) <= spare) return codec;
+  }
+  return Codec::int1;
+}
+
+PeriodBound bound_of_resources(const Costs& costs) {
+  const PeriodBound machines = bound_of_machines(costs);
+  if (!costs.has_company) return {machines.seconds, CadenceLimit::alone};
+  const double sending = costs.sending * bits_per_value(codec_for(costs));
+  return tighter(machines, {sending / share_of_link, CadenceLimit::bandwidth});
+}
+
+}  // namespace
+
+Costs combined(const Costs& one, const Costs& other) {
+  const auto [shorter, longer] = std::minmax(one.local_step, other.local_step);
+  return {.local_step = shorter > 0 ? shorter : longer,
+          .copying = std::max(one.copying, other.copying),
+          .computing = std::max(one.computing, other.computing),
+          .latency = std::max(one.latency, other.latency),
+          .sending = std::max(one.sending, other.sending),
+          .bytes = std::max(one.bytes, other.bytes),
+          .has_company = one.has_company || other.has_company};
+}
+
+Cadence cadence_for(const Costs& costs) {
+  Cadence cadence{.local_step = from_seconds(costs.local_step), .codec = codec_for(costs)};
+  PeriodBound bound = bound_of_resources(costs);
+  if (costs.has_company) {
+    const double bits = bits_per_value(cadence.codec);
+    const double sending = costs.sending * bits;
+    const auto limit = sending > costs.latency ? CadenceLimit::bandwidth : CadenceLimit::latency;
+    bound = tighter(bound, {sending + costs.latency, limit});
+    cadence.bytes_per_second = static_cast<std::uint64_t>(costs.bytes * bits / bound.seconds);
+  }
+  cadence.period = from_seconds(bound.seconds);
+  cadence.limit = bound.limit;
+  return cadence;
+}
+
+Duration shortest_period(const Costs& costs) {
+  return from_seconds(bound_of_resources(costs).seconds);
+}
+
+}  // namespace moshpit

@@ -1,0 +1,31 @@
+// Costs: what averaging costs in auto mode, and the cadence that follows from that. The members of
+// a group combine their measurements, so they all make the same choice. Pure.
+#pragma once
+
+#include "moshpit/cadence.hpp"
+
+namespace moshpit {
+
+// Times are in seconds. All but the first are those of one period.
+struct Costs {
+  double local_step = 0;  // 0: unknown
+  double copying = 0;     // on the training thread
+  double computing = 0;   // on other threads
+  double latency = 0;     // in which the link is idle
+  double sending = 0;     // for each bit that a value has; 0: unknown
+  double bytes = 0;       // likewise
+  bool has_company = false;
+
+  bool operator==(const Costs&) const = default;
+};
+
+// The fastest local step, and the largest of each cost. Order and repetition do not matter.
+Costs combined(const Costs& one, const Costs& other);
+
+Cadence cadence_for(const Costs& costs);
+
+// A fragment is not averaged again sooner. This is the cadence's period without the latency, which
+// passes by itself.
+Duration shortest_period(const Costs& costs);
+
+}  // namespace moshpit

@@ -1,0 +1,203 @@
+#include "train/auto_training.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "train/model_memory.hpp"
+#include "train/step_effect.hpp"
+
+namespace moshpit {
+namespace {
+
+// Work that is handed over after its peer has stopped still weighs this share of its samples.
+constexpr double least_share_of_samples = 0.1;
+// Before a peer's first average. By then the others have updates to compare its own with.
+constexpr std::uint64_t first_steps = 3;
+
+}  // namespace
+
+AutoTraining::AutoTraining(const RunPlan& plan, TrainedModel model, std::uint64_t steps_begun,
+                           Time now)
+    : plan_(plan),
+      shadow_(plan, std::move(model)),
+      training_(plan, shadow_.trained(), steps_begun, Training::Standing::level, now),
+      meter_(plan.fragments),
+      turns_(plan.fragments),
+      latest_fragment_(fragment_at(plan, steps_begun)) {}
+
+void AutoTraining::add_batch(double samples, Time now) {
+  ++local_steps_;
+  if (samples == 0) return;
+  // Other peers' steps during this batch ran beside it, so it does not count on top of them.
+  if (!is_last(position_before_batch_)) training_.reach(position_before_batch_ + 1);
+  position_before_batch_ = training_.position();
+  meter_.local_step_ended(now);
+  if (!has_finite_gradients(model())) {
+    training_.skip_batch();
+    return shadow_.repair_buffers();
+  }
+  model().optimizer_step();
+  shadow_.local_step_ended();
+  ++steps_since_average_;
+  samples_ += samples;
+  latest_batch_ = samples;
+  latest_batch_ended_ = now;
+}
+
+std::optional<std::size_t> AutoTraining::exchange(Time now) {
+  const FragmentSet due = fragments_due(now);
+  const bool has_worked = shadow_.exchange(due);
+  if (is_last(training_.position())) hurry();  // to tell the others
+  return has_worked ? std::optional(due.count()) : std::nullopt;
+}
+
+void AutoTraining::exchange_all() {
+  for (std::uint32_t i = 0; i < plan_.fragments; ++i) shadow_.hold(i, false);
+  shadow_.exchange(FragmentSet().set());
+}
+
+void AutoTraining::replace_model() {
+  shadow_.follow_discard();
+  shadow_.replace_model();
+  latest_fragment_ = fragment_at(plan_, training_.steps_begun());
+  position_before_batch_ = training_.position();
+  shadow_.exchange({});  // last, because a step may begin in its callbacks
+}
+
+// Handing a fragment over late keeps it fresh, but another peer may begin its step a little early.
+// One that has missed its turn is handed over at once, so that it cannot miss them all.
+FragmentSet AutoTraining::fragments_due(Time now) const {
+  const Duration step = meter_.averaging_step();
+  const Time horizon = now + meter_.local_step() * 9 / 8 + period() / (4 * plan_.fragments);
+  Time start = training_.is_under_way() ? turns_[latest_fragment_].began + step : now;
+  FragmentSet due;
+  for (std::uint32_t ahead = 1; ahead <= plan_.fragments; ++ahead) {
+    const std::uint32_t fragment = (latest_fragment_ + ahead) % plan_.fragments;
+    start = std::max({start, now, earliest_turn(fragment)});
+    const bool is_near = start <= horizon || !turns_[fragment].had_work;
+    // While a step is late, its fragment is handed over again, ever less often.
+    due[fragment] =
+        is_near && 3 * shadow_.steps_ahead(fragment) > shadow_.steps_handed_over(fragment);
+    start += step;
+  }
+  return due;
+}
+
+Duration AutoTraining::period() const {
+  return agreed_ ? shortest_period(agreed_->costs) : Duration{0};
+}
+
+Time AutoTraining::earliest_turn(std::uint32_t fragment) const {
+  const Turn& turn = turns_[fragment];
+  const bool is_overdue = local_steps_ - turn.local_steps >= plan_.overlap;
+  return is_overdue ? turn.began : turn.began + period();
+}
+
+bool AutoTraining::is_last(std::uint64_t position) const {
+  return plan_.steps > 0 && position >= last_position(plan_);
+}
+
+bool AutoTraining::must_wait(const Run& run) const {
+  if (!training_.is_under_way() && !due_at(run)) return false;
+  return is_hurried_ || is_last(training_.position()) || steps_since_average_ >= plan_.overlap;
+}
+
+// The plan has one step for each fragment and optimizer step. More would end the run early.
+std::optional<Time> AutoTraining::due_at(const Run& run) const {
+  if (training_.is_under_way() || is_over(run)) return std::nullopt;
+  const std::uint64_t begun = training_.steps_begun();
+  if (run.newest_step > begun || is_hurried_) return run.now;
+  const std::uint32_t next = fragment_at(plan_, begun + 1);
+  const bool has_steps_left = begun / plan_.fragments < training_.position();
+  const bool has_reason =
+      shadow_.steps_handed_over(next) >= (agreed_ ? 1 : first_steps) || shadow_.is_held(next);
+  if (!has_steps_left || !has_reason) return std::nullopt;
+  return std::max(earliest_turn(next), grid_is_free_);
+}
+
+// A batch counts gradually, over the time that the next one takes. So a peer has about the same
+// weight in every step, and its work counts alike whichever step takes it.
+double AutoTraining::samples_until(Time now) const {
+  const Duration since = now - latest_batch_ended_;
+  const Duration usual = meter_.local_step();
+  return since >= usual ? samples_
+                        : samples_ - latest_batch_ * (1 - seconds(since) / seconds(usual));
+}
+
+LocalWork AutoTraining::take_work(std::uint32_t fragment, Time now) {
+  const std::uint64_t steps = shadow_.take_steps(fragment);
+  const Turn turn{now, local_steps_, samples_until(now), steps > 0};
+  const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
+  local_steps_given_ = std::max(local_steps_given_, local_steps_ - shadow_.steps_ahead(fragment));
+  return {std::max(samples, least_share_of_samples * latest_batch_ * static_cast<double>(steps)),
+          steps};
+}
+
+StepRequest AutoTraining::begin(const Run& run) {
+  const std::uint64_t number = std::max(training_.steps_begun() + 1, run.newest_step);
+  latest_fragment_ = fragment_at(plan_, number);
+  is_hurried_ = false;
+  training_.add_work(latest_fragment_, take_work(latest_fragment_, run.now));
+  StepRequest request = training_.begin(run);
+  shadow_.follow_discard();
+  latest_weight_ = request.weight;
+  Submission submission = *request.submission;
+  submission.provenance.tempo =
+      Tempo{meter_.costs(), cadence().value_or(Cadence()).codec, training_.position()};
+  request.submission = std::make_shared<const Submission>(std::move(submission));
+  return request;
+}
+
+void AutoTraining::settle(StepOutcome outcome, Duration computing) {
+  if (!outcome.report.rounds.empty()) {
+    const Review& review = *outcome.review;
+    steps_since_average_ = 0;
+    // An outdated anchor would take the model back until the next period brings the state.
+    shadow_.hold(latest_fragment_, review.is_behind && !review.is_ahead);
+    if (review.provenance.tempo) {
+      agreed_ = review.provenance.tempo;
+      training_.reach(agreed_->position);
+      meter_.step_ended(outcome, computing);
+      if (outcome.report.rounds.size() > 1) {
+        grid_is_free_ = turns_[latest_fragment_].began + cadence()->period / plan_.fragments;
+      }
+    }
+    if (!replaced_nothing(outcome) || !review.state.empty()) {
+      const bool has_own_work = turns_[latest_fragment_].had_work && contains_all_of_mine(outcome);
+      const bool is_shared = has_own_work && review.samples > latest_weight_;
+      shadow_.expect_average(latest_fragment_, is_shared ? 1 - latest_weight_ / review.samples : 0);
+    }
+  }
+  training_.settle(std::move(outcome));
+  shadow_.follow_discard();
+  if (is_last(training_.position())) hurry();
+}
+
+bool AutoTraining::is_over(const Run& run) const {
+  const bool has_agreed = agreed_ && is_last(agreed_->position) && !training_.is_under_way();
+  return has_agreed || training_.is_over(run);
+}
+
+void AutoTraining::prepare_closing() {
+  exchange_all();
+  for (std::uint32_t fragment = 0; fragment < plan_.fragments; ++fragment) {
+    const std::uint64_t steps = shadow_.take_steps(fragment);
+    training_.add_work(fragment, {latest_batch_ * static_cast<double>(steps), steps});
+  }
+  local_steps_given_ = local_steps_;
+  if (agreed_ && is_last(agreed_->position)) training_.skip_to_last_step();
+  training_.reach(last_position(plan_));
+}
+
+double AutoTraining::progress(const Run& run) const {
+  if (plan_.steps == 0) return 0;
+  if (is_last(training_.position()) || is_over(run)) return 1;
+  return static_cast<double>(training_.position()) / static_cast<double>(last_position(plan_));
+}
+
+std::optional<Cadence> AutoTraining::cadence() const {
+  return agreed_ ? std::optional(cadence_for(agreed_->costs)) : std::nullopt;
+}
+
+}  // namespace moshpit

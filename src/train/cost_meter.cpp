@@ -1,0 +1,58 @@
+#include "train/cost_meter.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/codec_traits.hpp"
+#include "base/provenance.hpp"
+
+namespace moshpit {
+
+void CostMeter::local_step_ended(Time now) {
+  if (latest_local_step_) local_steps_.add(seconds(now - *latest_local_step_));
+  latest_local_step_ = now;
+}
+
+void CostMeter::exchanged(Duration took, std::size_t handed_over) {
+  copied_ += took;
+  handed_over_ += static_cast<double>(handed_over);
+  if (handed_over_ < fragments_) return;
+  copying_.add(seconds(std::exchange(copied_, {})) * fragments_ / std::exchange(handed_over_, 0));
+}
+
+void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
+  const Review& review = *outcome.review;
+  if (review.round_trip > Duration{0}) round_trips_.add(seconds(review.round_trip));
+  const double between_steps = seconds(computing);
+  double sending = 0;
+  double bytes = 0;
+  for (const RoundReport& round : outcome.report.rounds) {
+    if (round.outcome != RoundOutcome::averaged) continue;
+    // Some of the time counts as sending in any case, because 0 would mean unknown.
+    sending +=
+        std::max(seconds(round.reducing) - round_trips_.least(), seconds(round.reducing) / 100);
+    bytes += static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
+    computing += round.phases.codec + round.phases.sum;
+  }
+  computing_.add(fragments_ * seconds(computing));
+  if (bytes == 0) return;
+  // A limiter lets short bursts pass at full speed.
+  if (review.bandwidth_limit > 0) sending = std::max(sending, bytes / review.bandwidth_limit);
+  const double whole = seconds(outcome.report.duration) + between_steps;
+  const double bits = bits_per_value(review.provenance.tempo->codec);
+  steps_.add(whole);
+  latency_.add(fragments_ * std::max(0.0, whole - sending));
+  sending_.add(fragments_ * sending / bits);
+  bytes_.add(fragments_ * bytes / bits);
+}
+
+Costs CostMeter::costs() const {
+  return {.local_step = local_steps_.median(),
+          .copying = copying_.median(),
+          .computing = computing_.median(),
+          .latency = latency_.median(),
+          .sending = sending_.median(),
+          .bytes = bytes_.median()};
+}
+
+}  // namespace moshpit

@@ -1,0 +1,76 @@
+// TrainerWork: what a Trainer does. The calls themselves begin and settle the averaging steps
+// (inline_work.cpp), or in auto mode a thread does (background_work.cpp). moshpit/trainer.hpp
+// documents the functions.
+#pragma once
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "checkpoint/checkpoint_folder.hpp"
+#include "moshpit/peer.hpp"
+#include "moshpit/trained_model.hpp"
+
+namespace moshpit {
+
+class TrainerWork {
+ public:
+  struct Status {
+    bool has_state = false;
+    std::uint64_t steps_begun = 0;
+    std::uint64_t checkpoint_step = 0;
+    std::uint64_t local_steps = 0;
+    std::uint64_t local_steps_given = 0;
+    std::uint64_t dropped = 0;
+    std::uint64_t position = 0;
+    std::optional<Cadence> cadence{};
+  };
+
+  explicit TrainerWork(Peer& peer) : peer_(peer) {}
+  TrainerWork(const TrainerWork&) = delete;
+  TrainerWork& operator=(const TrainerWork&) = delete;
+  virtual ~TrainerWork() = default;
+
+  // `checkpoint` may be null.
+  virtual void start(const Checkpoint* checkpoint, Duration timeout) = 0;
+  virtual std::vector<StepReport> after_batch(double samples) = 0;
+  virtual std::optional<StepReport> within_batch() = 0;
+  virtual std::optional<StepReport> wait_for_step() = 0;
+  virtual std::vector<StepReport> end_period() = 0;
+  virtual Result<StepReport> finish() = 0;
+  // Without the plan, the run and the loss. It is valid until the next call.
+  virtual CheckpointSource checkpoint() = 0;
+
+  virtual bool is_over() = 0;
+  virtual double progress() = 0;
+  virtual Status status() = 0;
+  virtual std::vector<std::string> take_warnings() = 0;
+  virtual std::vector<std::string> take_news() { return {}; }
+
+  Peer& peer() const { return peer_; }
+
+  void note_loss(double loss) {
+    if (!std::isfinite(loss)) return;
+    loss_ += (loss - loss_) / static_cast<double>(std::min(++losses_, losses_smoothed));
+  }
+  std::optional<double> smoothed_loss() const {
+    return losses_ >= losses_smoothed ? std::optional(loss_) : std::nullopt;
+  }
+
+ private:
+  // So that no lucky batch becomes the best loss that a checkpoint records.
+  static constexpr std::uint64_t losses_smoothed = 20;
+
+  Peer& peer_;
+  std::uint64_t losses_ = 0;
+  double loss_ = 0;
+};
+
+std::unique_ptr<TrainerWork> make_inline_work(Peer& peer, const TrainedModel& model);
+Result<std::unique_ptr<TrainerWork>> make_background_work(Peer& peer, TrainedModel model);
+
+}  // namespace moshpit
