@@ -88,7 +88,8 @@ template <class T>
 struct Words;
 template <>
 struct Words<TrainingMode> {
-  static constexpr std::array<std::string_view, 3> names = {"moshpit-sgd", "collective", "outer"};
+  static constexpr std::array<std::string_view, 4> names = {"moshpit-sgd", "collective", "outer",
+                                                            "auto"};
 };
 template <>
 struct Words<Codec> {

@@ -1,6 +1,7 @@
 // Trainer in Python, for a model that is an object of Python's (moshpit/trained_model.py).
 #include <algorithm>
 #include <cmath>
+#include <cstring>
 #include <exception>
 #include <mutex>
 #include <optional>
@@ -55,6 +56,9 @@ class PythonModel {
         return text_;
       };
     }
+    if (py::hasattr(model_, "_locate_parameters")) {
+      trained.parameters_in_place = [this] { return locate_parameters(); };
+    }
     return trained;
   }
 
@@ -82,6 +86,23 @@ class PythonModel {
 
   std::span<float> span_of(std::size_t part) {
     return {parts_[part].mutable_data(), static_cast<std::size_t>(parts_[part].size())};
+  }
+
+  // The model answers with the address and the length of each tensor, as bytes.
+  std::vector<std::span<float>> locate_parameters() {
+    struct Located {
+      float* values;
+      std::size_t size;
+    };
+    text_.clear();
+    call("_locate_parameters");
+    std::vector<std::span<float>> pieces;
+    for (std::size_t at = 0; at + sizeof(Located) <= text_.size(); at += sizeof(Located)) {
+      Located one{};
+      std::memcpy(&one, &text_[at], sizeof(one));
+      pieces.emplace_back(one.values, one.size);
+    }
+    return pieces;
   }
 
   void copy(const char* function, std::span<const float> part) {
@@ -127,6 +148,9 @@ class PythonModel {
       const bool is_text = truth > 0 && PyUnicode_Check(answer);
       const char* const text = is_text ? PyUnicode_AsUTF8(answer) : "";
       if (text != nullptr) text_ = text;
+      if (truth > 0 && PyBytes_Check(answer)) {
+        text_.assign(PyBytes_AsString(answer), static_cast<std::size_t>(PyBytes_Size(answer)));
+      }
       Py_XDECREF(answer);
       return text == nullptr ? -1 : truth;
     } catch (...) {
@@ -136,7 +160,7 @@ class PythonModel {
 
   py::object model_;
   std::array<Array, part_names.size()> parts_;
-  std::string text_;  // what the latest call returned, if that was a string
+  std::string text_;  // what the latest call returned, if that was a string or bytes
   std::exception_ptr failure_;
   std::thread::id caller_;
 };
@@ -213,6 +237,9 @@ class PythonTrainer {
 
   void show_warnings() {
     for (const auto& message : read([&] { return trainer_->take_warnings(); })) warn(message);
+    for (const auto& line : read([&] { return trainer_->take_news(); })) {
+      py::module_::import("moshpit._base.log").attr("logger").attr("info")("%s", line);
+    }
   }
 
   Trainer& trainer() { return *trainer_; }
@@ -333,6 +360,7 @@ void add_trainer(py::module_& module) {
              R"(Returns a RunPlan for this model, with the defaults of the mode.
 
 Modes:
+  "auto"         local SGD that averages in the background, as often as links and CPUs allow
   "moshpit-sgd"  local SGD: peers make local steps and average their parameters
   "collective"   peers average gradients to form one large batch; needs target_batch=SAMPLES
   "outer"        DiLoCo: peers make local steps, and an outer optimizer applies the mean update
@@ -345,6 +373,7 @@ Any RunPlan field can follow as a keyword argument, for example:
 
 For DiLoCo: plan_for(trained, "outer", period=500, outer_lr=0.7, outer_momentum=0.9).
 For Streaming DiLoCo, add fragments=6.)");
+  module.def("_for_slow_links", &for_slow_links);
   add_checkpoints(module);
   py::class_<PythonTrainer>(module, "Trainer", R"(Trains a model together with the other peers.
 

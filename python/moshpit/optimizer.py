@@ -88,8 +88,9 @@ class Optimizer(Optimizers):
         timeout: Seconds without progress after which the download of the model is given up.
         average_moments, also_average: As for TorchModel.
         **options: Any field of RunPlan (mode, min_peers, period, codec, target_batch, ...) and any
-            option of Peer.start_run() (name, listen, advertise, bandwidth, ...). With mode="outer",
-            the defaults of fragments, codec and outer_momentum are those for slow links.
+            option of Peer.start_run() (name, listen, advertise, bandwidth, ...). The mode is
+            "auto", unless an option says how to average: then it is "moshpit-sgd". With
+            mode="outer", the defaults of fragments, codec and outer_momentum suit slow links.
 
     Attributes:
         seed: A random seed that differs between peers and between ranks, for the data.
@@ -307,7 +308,9 @@ class Optimizer(Optimizers):
         is_stopping = must_stop or self._termination.is_requested
         if not hasattr(membership, "trainer"):
             return _Status(is_stopping=True)
-        return _Status(membership.steps_done(), membership.is_complete, is_stopping,
+        # In auto mode the run can end in the background. One more step() makes the final averages.
+        most = self.steps if membership.is_complete or is_stopping else self.steps - 1
+        return _Status(min(membership.steps_done(), most), membership.is_complete, is_stopping,
                        membership.metrics() if self._ranks.count > 1 else None)
 
     def _close(self, together: bool = False, save: bool = True) -> None:

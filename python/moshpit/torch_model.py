@@ -26,10 +26,14 @@ from moshpit._state.tensors import (
     as_real,
     assign,
     check_trainable,
+    dithered_to_bfloat16,
     entry_for,
     parameters_of,
     return_freed_memory,
 )
+
+_LONGEST_UNWATCHED = 256  # reads
+_KEPT_COPY = 2**26  # parameters; auto mode copies too often to free the pages of a smaller model
 
 
 class TorchModel(TrainedModel):
@@ -48,9 +52,9 @@ class TorchModel(TrainedModel):
     exactly. After that, each peer keeps its own.
 
     With average_moments=False the optimizer state stays local. Then any optimizer works, and Adam
-    sends a third of the bytes. Collective mode does not allow this. Outer mode never sends the
-    optimizer state, so there the option only lets peers use different optimizers. With fragments,
-    moshpit-sgd mode sends only the state of SGD.
+    sends a third of the bytes. Collective mode does not allow this. Auto and outer mode never send
+    the optimizer state, so there the option lets peers use different optimizers, and keeps the
+    state out of checkpoints. With fragments, moshpit-sgd mode sends only the state of SGD.
 
     Frozen parameters are not sent, so fine-tuning with LoRA averages only the adapters. Freeze
     parameters before you create this object. A peer whose frozen weights differ from the run's is
@@ -94,6 +98,8 @@ class TorchModel(TrainedModel):
         self._has_freed = False  # a fetch has replaced tensors by views
         self._has_freed_gradients = False  # see _free_gradients()
         self._frozen_of_run = 0
+        self._is_auto = False
+        self._reads = 0  # of the parameters
         self._watch = FrozenWatch({})
         self._arrange("", self._entries, PositionalBuffers(module))
 
@@ -191,7 +197,8 @@ class TorchModel(TrainedModel):
         elif part != "own_memory":
             self._free_gradients()
             vector, tensors = self._vectors[part], self._tensors_in_range(part)
-            vector.release_all_but(tensors)
+            if part != "parameters" or not self._keeps_copy():
+                vector.release_all_but(tensors)
             for name, tensor in tensors.items():
                 self._fetch_tensor(part, tensor, vector.views[name])
                 if self._spans_ranks or tensor.data_ptr() != vector.views[name].data_ptr():
@@ -202,9 +209,16 @@ class TorchModel(TrainedModel):
                 self._has_freed = False
                 return_freed_memory()
         if part == "parameters":
-            self._watch.check(self._frozen_parameters())
-            if not self.optimizer_state.size:  # an empty part is never fetched
-                self._tensors("optimizer_state")
+            self._look_for_unsent_changes()
+
+    def _look_for_unsent_changes(self) -> None:
+        """Auto mode reads the parameters at most steps, so there this looks ever less often."""
+        self._reads += 1
+        if self._is_auto and self._reads & (self._reads - 1) and self._reads % _LONGEST_UNWATCHED:
+            return
+        self._watch.check(self._frozen_parameters())
+        if not self.optimizer_state.size:  # an empty part is never fetched
+            self._tensors("optimizer_state")
 
     @torch.no_grad()
     def store(self, part: str) -> None:
@@ -223,6 +237,8 @@ class TorchModel(TrainedModel):
         else:
             for name, tensor in self._tensors_in_range(part).items():
                 values = self._values_to_store(self._vectors[part].views[name])
+                if self._is_auto and tensor.dtype == torch.bfloat16:
+                    values = dithered_to_bfloat16(values)
                 if self._spans_ranks or values.data_ptr() != tensor.data_ptr():
                     assign(tensor, values)
 
@@ -233,7 +249,11 @@ class TorchModel(TrainedModel):
     def store_range(self, part: str, begin: int, end: int) -> None:
         """Like store(), for the tensors that fetch_range() has just copied."""
         self._copy_range(self.store, part, range(begin, end))
-        return_freed_memory()  # of the fragment's previous values
+        if not self._keeps_copy():
+            return_freed_memory()  # of the fragment's previous values
+
+    def _keeps_copy(self) -> bool:
+        return self._is_auto and self.parameters.size <= _KEPT_COPY
 
     def gradients_are_finite(self) -> bool:
         self._buffers.check()
@@ -293,12 +313,13 @@ class TorchModel(TrainedModel):
     def _fit_to_run(self, plan: RunPlan) -> None:
         """Called by Trainer(). Puts the vectors into the run's order, or raises Error."""
         self._frozen_of_run = plan.frozen
+        self._is_auto = plan.mode == "auto"
         has_moments = f"\n{layout.OPTIMIZER} " in plan.layout
         self._choose_moments(plan.fragments > 1 and plan.mode == "moshpit-sgd" and not has_moments)
         if not plan.layout and not plan.attachments:
             self._arrange("", self._entries, PositionalBuffers(self.module))
-        last = self.parameters if plan.mode == "outer" else self.optimizer_state
-        length = self.parameters.size + self.statistics.size + last.size
+        last = {"outer": self.parameters.size, "auto": 0}.get(plan.mode, self.optimizer_state.size)
+        length = self.parameters.size + self.statistics.size + last
         # A plan from plan_for() whose layout was cleared has the lengths of the named order.
         if plan.layout or plan.attachments or plan.elements != length:
             codec = plan.codec if plan.mode == "moshpit-sgd" else plan.state_codec
@@ -315,8 +336,11 @@ class TorchModel(TrainedModel):
     def _arrange_by_name(self, mode: str, text: str, int8: bool) -> NamedBuffers:
         """Takes the order of the layout `text`, or this model's own if that is empty."""
         entries = self._survey()
-        local = [one for one in entries if mode == "outer" and one.kind == layout.OPTIMIZER]
-        entries = [one for one in entries if mode != "outer" or one.kind != layout.OPTIMIZER]
+        kept = layout.OPTIMIZER if mode in ("outer", "auto") else None
+        local = [one for one in entries if one.kind == kept]
+        entries = [one for one in entries if one.kind != kept]
+        if mode == "auto":  # a peer with another order may load them from a checkpoint
+            local.sort(key=lambda one: one.name)
         entries += survey_buffers(self.module, self._also_averaged)
         if text:
             ours, entries = entries, layout.parse(text)

@@ -13,7 +13,7 @@ import moshpit
 import numpy as np
 import torch
 from averaging_test import pair, together
-from moshpit._run.settings import _outer_defaults
+from moshpit._moshpit import _for_slow_links
 from optimizer_runs import BATCH, TIMEOUT, batch_of, loss_of, small_model, step, weights, wrap
 from torch.nn.utils import vector_to_parameters
 from torch_runs import Runs
@@ -94,6 +94,8 @@ class Streaming(Runs):
         model = torch.nn.Sequential(*(torch.nn.Linear(4, 4, bias=False) for _ in range(4)))
         trained = Counting(model, torch.optim.SGD(model.parameters(), lr=0.1))
         _, trainer = self.start(trained, "outer", period=4, fragments=4)
+        for _ in model:  # the first step measures the updates of all fragments
+            self.advance(trainer, trained)
         for layer in model:
             fetched.clear()
             self.advance(trainer, trained)
@@ -163,7 +165,8 @@ class Streaming(Runs):
 
     def test_a_large_model_gets_more_fragments(self):
         def fragments(parameters, period):
-            return _outer_defaults(moshpit.RunPlan(period=period), int(parameters))["fragments"]
+            plan = moshpit.RunPlan(period=period, changes=int(parameters))
+            return _for_slow_links(plan).fragments
 
         self.assertEqual([fragments(124e6, 6), fragments(124e6, 30), fragments(7e9, 30),
                           fragments(70e9, 100)], [6, 8, 16, 33])

@@ -89,6 +89,7 @@ class Checkpoints:
             return
         with deferred_signals():
             file = save_checkpoint(self._folder, trainer)
+        own = int(Path(file).stem.removeprefix("step-"))  # auto mode may have averaged meanwhile
         files.share_with_group(self._folder / name_of(own))
         _log.info("Saved the checkpoint %s.", file)
         files.replace(self._latest, f"{own}{' final' if final else ''}\n")

@@ -1,5 +1,6 @@
 """Opens the peer of an Optimizer that has no shared folder: it joins, resumes or starts a run."""
 
+import contextlib
 from typing import Any, Optional
 
 from moshpit import Error
@@ -20,7 +21,7 @@ def arrive(settings: RunSettings, model: Any,
         if folder and checkpoint:
             _check_is_of_the_run(folder, checkpoint, peer)
         return peer, checkpoint
-    plan = settings.new_plan(model)
+    plan = settings.new_plan(model, checkpoint.plan.mode if checkpoint else None)
     if folder and checkpoint:
         if settings.invite and not _is_of_invite(checkpoint, settings.invite):
             raise Error("invalid_argument", f"{folder.path} holds a checkpoint of a run with "
@@ -33,7 +34,7 @@ def arrive(settings: RunSettings, model: Any,
             folder.close(None)  # a new checkpoint would carry the id of this peer's own run
         return Peer.start_run(plan, step), checkpoint
     if settings.invite:
-        peer = Peer.meet(settings.invite, plan, step, on_wait=_tell, **settings.peer_options)
+        peer = _meet(settings.invite, settings, model, plan, step)
     else:
         peer = _start(plan, step, settings.peer_options)
     if folder and checkpoint and peer.started_the_run:
@@ -41,6 +42,18 @@ def arrive(settings: RunSettings, model: Any,
     elif settings.invite:
         logger.info("%s the run.", "Started" if peer.started_the_run else "Joined")
     return peer, checkpoint
+
+
+def _meet(invite: str, settings: RunSettings, model: Any, plan: RunPlan, step: int) -> Peer:
+    """The others may have resumed a run that the same script started in moshpit-sgd mode."""
+    try:
+        return Peer.meet(invite, plan, step, on_wait=_tell, **settings.peer_options)
+    except Error as error:
+        if error.code == "incompatible" and settings.leaves_mode_open and step == 0:
+            with contextlib.suppress(Error):
+                return Peer.meet(invite, settings.new_plan(model, "moshpit-sgd"), on_wait=_tell,
+                                 **settings.peer_options)
+        raise
 
 
 def _tell(news: str) -> None:

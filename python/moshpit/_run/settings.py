@@ -1,6 +1,5 @@
 """RunSettings: checks the arguments of an Optimizer, and turns them into a plan and a peer."""
 
-import math
 import os
 import re
 from typing import Any, Optional, Union
@@ -8,7 +7,15 @@ from typing import Any, Optional, Union
 from moshpit import Error
 from moshpit._base import log
 from moshpit._base.arguments import whole_number
-from moshpit._moshpit import PeerOptions, RunPlan, _invite_in, _typed_path, plan_for, steps_for
+from moshpit._moshpit import (
+    PeerOptions,
+    RunPlan,
+    _for_slow_links,
+    _invite_in,
+    _typed_path,
+    plan_for,
+    steps_for,
+)
 
 RunArgument = Union[str, "os.PathLike[str]", None]
 
@@ -16,12 +23,9 @@ _INVITE = re.compile(r"moshpit\d+:", re.IGNORECASE)
 _INVITE_FILE_LIMIT = 8192  # several times the longest invite
 _ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
 
-_STEPS_PER_FRAGMENT = 5  # enough to hide the latency of a round and to let slow peers keep up
-_SMALL_FRAGMENT = 2**24  # parameters; the copies of larger ones cost much memory
-_ENOUGH_FRAGMENTS = 16  # the copies of a fragment are then small beside the run's state
-_LARGEST_FRAGMENT = 2**31  # parameters; half of what a round can average
-_TYPICAL_PERIOD = 30  # local steps, where the period is a time
-_PERIOD_OF_DILOCO = 500  # its momentum of 0.9 is too much for short periods
+# A script that sets any other field of the plan has chosen how to average, and gets no auto mode.
+_FIELDS_OF_ANY_MODE = {"min_peers", "members_to_begin", "model", "settings", "seed", "frozen",
+                       "grid", "largest_group", "outlier_factor", "weight_limit"}
 
 
 class RunSettings:
@@ -45,12 +49,17 @@ class RunSettings:
                             "help(moshpit.Peer.start_run) the peer's options.")
         self._given = RunPlan(**self._fields)
         self.model_name = self._given.model
+        self.leaves_mode_open = self._fields.keys() <= _FIELDS_OF_ANY_MODE
 
-    def new_plan(self, model: Any) -> RunPlan:
+    def new_plan(self, model: Any, mode_of_run: Optional[str] = None) -> RunPlan:
+        """A run in moshpit-sgd mode stays in it: that is the default of release 0.2.0."""
         fields = dict(self._fields)
-        mode = fields.pop("mode", "moshpit-sgd")
+        is_auto = self.leaves_mode_open and mode_of_run != "moshpit-sgd"
+        mode = fields.pop("mode", "auto" if is_auto else "moshpit-sgd")
         if mode == "outer":
-            fields = {**_outer_defaults(self._given, model.parameters.size), **fields}
+            preset = _for_slow_links(RunPlan(**{"changes": model.parameters.size, **self._fields}))
+            for name in ("fragments", "codec", "outer_momentum"):
+                fields.setdefault(name, getattr(preset, name))
         plan = plan_for(model, mode, **fields)
         plan.steps = steps_for(plan, self.steps)
         return plan
@@ -77,15 +86,6 @@ class RunSettings:
         return f"use the same arguments on all machines, or {new_run} to start another run."
 
 
-def _outer_defaults(given: RunPlan, parameters: int) -> dict[str, Any]:
-    """Streaming DiLoCo in 4 bits, which trains as well as blocking DiLoCo in fp32."""
-    period = _TYPICAL_PERIOD if given.period_time else given.period
-    wanted = max(period // _STEPS_PER_FRAGMENT, math.ceil(parameters / _SMALL_FRAGMENT))
-    fragments = max(min(wanted, _ENOUGH_FRAGMENTS), math.ceil(parameters / _LARGEST_FRAGMENT))
-    return {"fragments": max(1, min(fragments, given.period, parameters)), "codec": "int4",
-            "outer_momentum": 0.9 if period >= _PERIOD_OF_DILOCO else 0.6}
-
-
 def steps_per_period(plan: RunPlan) -> int:
     return 1 if plan.mode == "collective" or plan.period_time else plan.period
 
@@ -98,7 +98,7 @@ def _length_of(plan: RunPlan) -> str:
     if plan.steps == 0:
         return "no end"
     periods = (plan.steps - 1) // plan.fragments
-    if plan.mode != "moshpit-sgd" and plan.fragments == 1:
+    if plan.mode in ("collective", "outer") and plan.fragments == 1:
         periods -= periods // plan.state_every
     period = steps_per_period(plan)
     return f"{'up to ' if period > 1 else ''}{periods * period} steps"

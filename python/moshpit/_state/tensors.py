@@ -3,6 +3,7 @@
 import ctypes
 import functools
 import mmap
+import struct
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
@@ -98,6 +99,16 @@ def assign(tensor: Tensor, values: Tensor) -> None:
         tensor.copy_(values)
 
 
+def dithered_to_bfloat16(values: Tensor) -> Tensor:
+    """Rounds float32 values up or down without bias, so that small averages are not lost.
+
+    The choice is a hash of each value, so all peers and ranks round equal values alike.
+    """
+    bits = values.view(torch.int32)
+    dither = (bits * 0x2C1B3C6D >> 16) & 0xFFFF
+    return ((bits + dither) & -0x10000).view(torch.float32)
+
+
 def bytes_of(tensor: Tensor) -> Tensor:
     flat = as_real(tensor.detach()).cpu().reshape(-1)
     if flat.numel() == 0:
@@ -137,6 +148,20 @@ def release_pages(view: Tensor) -> None:
 def is_on_host(tensor: Tensor) -> bool:
     """Returns whether its values can be read without waiting for a device."""
     return tensor.device.type == "cpu"
+
+
+def locations_of(tensors: Iterable[Tensor]) -> bytes:
+    """Packs each address and length, if C++ can use all the tensors in place. Otherwise empty."""
+    places = []
+    for one in tensors:
+        is_plain = type(one) is torch.nn.Parameter and one.dtype == torch.float32
+        if not (is_plain and is_on_host(one) and one.is_contiguous()):
+            return b""
+        places.append((one.data_ptr(), one.numel()))
+    ordered = sorted(places)
+    if any(at + 4 * length > after for (at, length), (after, _) in zip(ordered, ordered[1:])):
+        return b""
+    return b"".join(struct.pack("PN", *place) for place in places)
 
 
 def is_dense(tensor: Tensor) -> bool:

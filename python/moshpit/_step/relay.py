@@ -41,6 +41,9 @@ class Relay:
     def store_range(self, part: str, begin: int, end: int) -> None:
         self._call("store_range", part, begin, end)
 
+    def _locate_parameters(self) -> Any:
+        return self._call("locate_parameters")
+
     def _for_new_run(self, mode: str, has_fragments: bool) -> Any:
         return self._call("_for_new_run", mode, has_fragments)
 

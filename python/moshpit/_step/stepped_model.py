@@ -17,7 +17,7 @@ from moshpit._state.gradients import fetch_gradient
 from moshpit._state.optimizer_list import members_of
 from moshpit._state.optimizer_state import is_a
 from moshpit._state.shards import gathered, is_sharded
-from moshpit._state.tensors import as_real, is_on_host
+from moshpit._state.tensors import as_real, is_on_host, locations_of
 from moshpit._step.clipping import Gradients
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
@@ -69,6 +69,16 @@ class SteppedModel(TorchModel):
         if self._max_grad_norm is not None:
             (checked or self.own_gradients()).clip(self._max_grad_norm)
         self._step_optimizer(self._trained)
+
+    def locate_parameters(self) -> bytes:
+        """For TrainedModel::parameters_in_place. It saves auto mode two copies."""
+        if self._spans_ranks:
+            return b""
+        self._trained = self._parameters()
+        locations = locations_of(self._trained[name] for name in self._vectors["parameters"].views)
+        if locations:
+            self._look_for_unsent_changes()
+        return locations
 
     def fetch(self, part: str) -> None:
         super().fetch(part)

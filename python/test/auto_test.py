@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""Auto mode, which is the default of moshpit.Optimizer.
+
+  PYTHONPATH=build/release/python build/pytorch/bin/python3 python/test/auto_test.py
+"""
+
+import time
+import unittest
+import warnings
+from concurrent.futures import ThreadPoolExecutor
+
+import moshpit
+import torch
+from moshpit._state.tensors import dithered_to_bfloat16
+from optimizer_runs import BATCH, OptimizerRuns, batch_of, loss_of, small_model, step, weights
+
+
+def adam(model):
+    return torch.optim.AdamW(model.parameters(), lr=0.01)
+
+
+def by_default(model, steps, **options):
+    return moshpit.Optimizer(model, adam(model), steps=steps, batch_size=BATCH,
+                             listen="127.0.0.1:0", **options)
+
+
+def plain_weights(steps):
+    model = small_model()
+    optimizer = adam(model)
+    for done in range(steps):
+        optimizer.zero_grad()
+        loss_of(model, batch_of(done)).backward()
+        optimizer.step()
+    return weights(model)
+
+
+class AutoTest(OptimizerRuns):
+    def train_together(self, models, loss, steps, **options):
+        """Returns the metrics of each peer."""
+        folder = self.folder()
+
+        def train(index):
+            with by_default(models[index], steps, run=folder, min_peers=2, **options) as optimizer:
+                while not optimizer.finished:
+                    optimizer.zero_grad()
+                    loss(models[index], index, optimizer.steps_done).backward()
+                    optimizer.step()
+                    time.sleep(0.005)
+                return optimizer.metrics()
+
+        with ThreadPoolExecutor(2) as pool:
+            return list(pool.map(train, range(2)))
+
+    def test_only_a_script_without_averaging_settings_gets_it(self):
+        for options, mode in (({}, "auto"), ({"min_peers": 1, "bandwidth": "1M/1M"}, "auto"),
+                              ({"period": 16}, "moshpit-sgd"), ({"codec": "bf16"}, "moshpit-sgd")):
+            with by_default(small_model(), 10, **options) as optimizer:
+                self.assertEqual(optimizer._membership.peer.plan.mode, mode)
+        with self.assertRaisesRegex(moshpit.Error, "Auto mode chooses its period"):
+            by_default(small_model(), 10, mode="auto", period=8)
+
+    def test_a_lone_peer_trains_as_plain_pytorch_across_a_resume(self):
+        for keyword in ("checkpoints", "run"):
+            folder = self.folder()
+            for steps in (range(13), range(13, 150)):
+                model = small_model()
+                with by_default(model, 150, **{keyword: folder}) as optimizer:
+                    for done in steps:
+                        self.assertEqual((optimizer.steps_done, optimizer.finished), (done, False))
+                        step(model, optimizer, batch_of(done))
+            self.assertEqual(optimizer.steps_done, 150)
+            self.assert_close(weights(model), plain_weights(150), 0)
+
+    def test_peers_learn_from_each_other_and_end_equal(self):
+        def loss(model, index, done):
+            x = batch_of(index, done).to(model[1].weight.dtype)
+            return (model(x + index)[:, index] - 1).square().mean()
+
+        for dtype in (torch.float32, torch.float64):  # in place, and by copies
+            models = [torch.nn.Sequential(torch.nn.BatchNorm1d(4), torch.nn.Linear(4, 2)).to(dtype)
+                      for _ in range(2)]
+            with self.assertLogs("moshpit", "INFO") as logged:
+                self.train_together(models, loss, 900)
+            self.assertRegex("".join(logged.output), r"Averaging .* in int\d.* GB an hour")
+            self.assert_close(weights(models[0]), weights(models[1]), 0)
+            self.assert_close(models[0][0].running_mean, models[1][0].running_mean, 0)
+            self.assertLess(max(loss(models[0], index, 0).item() for index in (0, 1)), 0.05)
+
+    def test_peers_whose_data_use_other_experts_are_no_outliers(self):
+        def loss(model, index, done):
+            return loss_of(model[index], batch_of(index, done))
+
+        for options in ({}, {"mode": "outer", "period": 30}):
+            models = [torch.nn.ModuleList([small_model(), small_model()]) for _ in range(2)]
+            metrics = self.train_together(models, loss, 120, **options)
+            self.assertEqual([one["dropped"] for one in metrics], [0, 0])
+
+    def test_averages_below_the_precision_of_bfloat16_count(self):
+        values = torch.linspace(1.001, 1.002, 10_000)
+        rounded = dithered_to_bfloat16(values).bfloat16().float()
+        self.assert_close(rounded.mean(), values.mean(), 1e-4)
+        self.assert_close(dithered_to_bfloat16(rounded), rounded, 0)
+
+    def test_diverged_weights_reach_no_checkpoint(self):
+        folder, model = self.folder(), small_model()
+        with warnings.catch_warnings(), by_default(model, 100, checkpoints=folder) as optimizer:
+            warnings.simplefilter("ignore")
+            for done in range(5):
+                step(model, optimizer, batch_of(done))
+            model[0].weight.data[0] = torch.nan
+        saved = moshpit.load_state_dict(folder)
+        self.assertTrue(saved["0.weight"].isfinite().all())
+
+
+if __name__ == "__main__":
+    unittest.main()
