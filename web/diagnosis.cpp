@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "base/fragments.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -261,6 +263,12 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   diagnosis.delays = delays_of(members);
   diagnosis.broken_paths = broken_paths_among(members, helpers);
   diagnosis.checkpoint = newest_checkpoint_of(members);
+  for (const MemberStatus& member : members) {
+    if (!member.health.cadence || member.health.position < diagnosis.position) continue;
+    diagnosis.cadence = member.health.cadence;
+    diagnosis.position = member.health.position;
+    diagnosis.last_position = last_position(plan);
+  }
   report_broken_paths(diagnosis);
   report_incomplete_rounds(members, diagnosis);
   compare_replicas(grid, members, diagnosis);

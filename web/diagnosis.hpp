@@ -63,6 +63,10 @@ struct Diagnosis {
   std::optional<bool> replicas_agree;  // unknown until two members have tried to average
   std::optional<NewestCheckpoint> checkpoint;
   std::vector<RunFinding> findings;
+  // Only in auto mode: as the member that is furthest knows them.
+  std::optional<Cadence> cadence{};
+  std::uint64_t position = 0;
+  std::uint64_t last_position = 0;
 };
 
 Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,

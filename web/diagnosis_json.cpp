@@ -26,11 +26,25 @@ nlohmann::json json_of_helper(const MemberStatus& helper) {
           {"bytes_received", helper.health.bytes_received}};
 }
 
+nlohmann::json json_of_auto(const Diagnosis& diagnosis) {
+  if (!diagnosis.cadence) return nullptr;
+  const Cadence& cadence = *diagnosis.cadence;
+  return {{"optimizer_step", diagnosis.position},
+          {"optimizer_steps", diagnosis.last_position},
+          {"period", cadence.period_in_steps()},
+          {"period_seconds", seconds(cadence.period)},
+          {"codec", name_of(cadence.codec)},
+          {"limited_by", name_of(cadence.limit)},
+          {"gigabytes_per_hour", cadence.gigabytes_per_hour()},
+          {"sentence", cadence.sentence() + " " + cadence.traffic_sentence()}};
+}
+
 }  // namespace
 
 void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
                     const std::vector<MemberStatus>& helpers) {
   run["waiting_for"] = diagnosis.waiting_for;
+  run["auto"] = json_of_auto(diagnosis);
   run["rounds"] = json_of_rounds(diagnosis.rounds);
   run["replicas_agree"] = nullptr;
   if (diagnosis.replicas_agree) run["replicas_agree"] = *diagnosis.replicas_agree;

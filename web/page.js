@@ -23,15 +23,18 @@ function drawFigures(run) {
   const mean = losses.reduce((sum, one) => sum + one, 0) / losses.length;
   const isDiverged = losses.length === 0 && working.some((member) => member.local_steps > 0);
   show("model", `${run.model}, mode ${run.mode}, grid ${run.grid}`);
-  show("step", amount(run.step));
-  show("steps", run.steps > 0 ? `of ${amount(run.steps)} averaging steps` : "averaging steps");
+  const [step, steps, unit] = run.auto
+    ? [run.auto.optimizer_step, run.auto.optimizer_steps, "optimizer steps"]
+    : [run.step, run.steps, "averaging steps"];
+  show("step", amount(step));
+  show("steps", steps > 0 ? `of ${amount(steps)} ${unit}` : unit);
   const left = run.seconds_left === null ? "–" : duration(run.seconds_left);
   show("left", isOver(run) ? "0 s" : left);
   show("peers", amount(working.length));
   show("speed", amount(speed));
   show("loss", losses.length > 0 ? loss(mean) : isDiverged ? loss(null) : "–");
   element("progress").hidden = run.steps === 0;
-  element("progress").value = run.steps > 0 ? run.step / run.steps : 0;
+  element("progress").value = steps > 0 ? step / steps : 0;
   document.title = `${run.members.length} peers – moshpit`;
 }
 
@@ -41,6 +44,8 @@ function drawHealth(run) {
   show("replicas", run.replicas_agree === null ? "–" : run.replicas_agree ? "agree" : "differ");
   show("checkpoint", run.checkpoint ? `${duration(run.checkpoint.age)} ago` : "none");
   show("waiting", isOver(run) ? "The run is finished." : `The run waits for ${run.waiting_for}.`);
+  show("cadence", run.auto?.sentence ?? "");
+  element("cadence").hidden = !run.auto;
   drawFindings(element("findings"), run.findings);
   element("helpers-card").hidden = run.helpers.length === 0;
   drawHelpers(element("helpers"), run.helpers);

@@ -52,13 +52,19 @@ void RunView::look(const std::vector<MemberStatus>& members, const Grid& grid,
     step_ = std::max(step_, status.step);
     update(status, now);
   }
-  clock_.reached(step_, now);
   hear_of_losses(members);
   look_for_the_quiet(now);
   forget_those_gone(there);
   keep_moment();
   helpers_ = helpers;
   diagnosis_ = diagnose(plan_, grid_, statuses(), helpers_);
+  clock_.reached(steps_done(), now);
+}
+
+// An auto run makes fewer averaging steps than its plan has, so its optimizer steps tell.
+std::uint64_t RunView::steps_done() const {
+  const bool is_auto = plan_.mode == TrainingMode::automatic;
+  return is_auto && !is_finished() ? diagnosis_.position * plan_.fragments : step_;
 }
 
 std::vector<MemberStatus> RunView::statuses() const {
@@ -173,7 +179,7 @@ std::optional<double> RunView::seconds_left() const {
   const bool goes_on =
       std::ranges::any_of(members_, [](const auto& entry) { return entry.second.works(); });
   if (plan_.steps == 0 || pace <= 0 || !goes_on) return std::nullopt;
-  return static_cast<double>(plan_.steps - std::min(step_, plan_.steps)) / pace;
+  return static_cast<double>(plan_.steps - std::min(steps_done(), plan_.steps)) / pace;
 }
 
 nlohmann::json RunView::json_of(const Member& member) const {

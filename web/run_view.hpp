@@ -68,6 +68,7 @@ class RunView {
   void keep_moment();
   void thin_out();
   void tell(const PeerId& peer, std::string kind, const std::string& what);
+  std::uint64_t steps_done() const;
   std::optional<double> seconds_left() const;
   std::vector<MemberStatus> statuses() const;
   bool is_finished() const { return plan_.steps > 0 && step_ >= plan_.steps; }

@@ -93,7 +93,8 @@ std::optional<Error> problem_with_own_data(const OwnData& data) {
 std::optional<Error> problem_with_new_plan(const RunOptions& options) {
   const auto grid = first_grid(options);
   if (!grid) return grid.error();
-  RunPlan plan = with_options(RunPlan(), options.participation.plan);
+  const PlanOptions& chosen = options.participation.plan;
+  RunPlan plan = with_options(plan_for({}, chosen.mode), chosen);
   plan.grid = *grid;
   plan.elements = std::uint64_t{1} << 24;
   plan.changes = plan.mode == TrainingMode::moshpit_sgd ? 0 : plan.elements / 2;

@@ -81,6 +81,11 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
   }
   for (const MemberStatus& helper : helpers) lines.push_back(helper_line(helper));
   lines.emplace_back();
+  if (diagnosis.cadence) {
+    lines.push_back(fmt::format("Optimizer step:   {}", diagnosis.position));
+    lines.push_back("Auto mode:        " + diagnosis.cadence->sentence());
+    lines.push_back("Traffic:          " + diagnosis.cadence->traffic_sentence());
+  }
   lines.push_back("Waiting for:      " + diagnosis.waiting_for);
   lines.push_back("Recent rounds:    " + rounds_in_words(diagnosis.rounds));
   lines.push_back("Replicas:         " + agreement_in_words(diagnosis.replicas_agree));

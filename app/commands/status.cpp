@@ -12,6 +12,7 @@
 #include "app/system/interrupt.hpp"
 #include "app/system/output.hpp"
 #include "app/training/learners.hpp"
+#include "base/fragments.hpp"
 #include "moshpit/moshpit.hpp"
 #include "web/diagnosis_json.hpp"
 
@@ -60,9 +61,12 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
                         {"steps", plan.steps}, {"invite", invite},    {"members", list}};
   add_run_health(status, diagnosis, helpers);
   output.event(status);
-  const std::string length = plan.steps == 0 ? "endless"
-                                             : fmt::format("{} averaging step{} long", plan.steps,
-                                                           plan.steps == 1 ? "" : "s");
+  const bool is_auto = plan.mode == TrainingMode::automatic;
+  const std::uint64_t steps = is_auto ? last_position(plan) : plan.steps;
+  const std::string length =
+      steps == 0 ? "endless"
+                 : fmt::format("{} {} step{} long", steps, is_auto ? "optimizer" : "averaging",
+                               steps == 1 ? "" : "s");
   output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n", plan.model, grid.text(),
                          members.size(), members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);

@@ -56,23 +56,23 @@ bool PlanOption::counts_in(TrainingMode mode) const {
 const std::vector<PlanOption>& plan_options() {
   using enum TrainingMode;
   static const std::vector<PlanOption> all{
-      {"mode", {moshpit_sgd, collective, outer}, word_of<&RunPlan::mode>},
-      {"rounds", {moshpit_sgd, collective, outer}, number_of<&RunPlan::rounds>},
-      {"seed", {moshpit_sgd, collective, outer}, number_of<&RunPlan::seed>},
+      {"mode", {moshpit_sgd, collective, outer, automatic}, word_of<&RunPlan::mode>},
+      {"rounds", {moshpit_sgd, collective, outer, automatic}, number_of<&RunPlan::rounds>},
+      {"seed", {moshpit_sgd, collective, outer, automatic}, number_of<&RunPlan::seed>},
       {"codec", {moshpit_sgd, collective, outer}, word_of<&RunPlan::codec>},
-      {"overlap", {moshpit_sgd, collective, outer}, number_of<&RunPlan::overlap>},
+      {"overlap", {moshpit_sgd, collective, outer, automatic}, number_of<&RunPlan::overlap>},
       {"period", {moshpit_sgd, outer}, number_of<&RunPlan::period>},
       {"period-seconds", {moshpit_sgd, outer}, period_seconds_of},
       {"fragments", {moshpit_sgd, outer}, number_of<&RunPlan::fragments>},
       {"merge", {moshpit_sgd, outer}, merge_of},
       {"slow-momentum", {moshpit_sgd}, number_of<&RunPlan::slow_momentum>},
       {"target-batch", {collective}, number_of<&RunPlan::target_batch>},
-      {"state-every", {collective, outer}, number_of<&RunPlan::state_every>},
-      {"state-codec", {collective, outer}, word_of<&RunPlan::state_codec>},
+      {"state-every", {collective, outer, automatic}, number_of<&RunPlan::state_every>},
+      {"state-codec", {collective, outer, automatic}, word_of<&RunPlan::state_codec>},
       {"outer-rate", {outer}, number_of<&RunPlan::outer_rate>, &RunPlan::outer_rate},
       {"outer-momentum", {outer}, number_of<&RunPlan::outer_momentum>},
       {"outlier-factor",
-       {moshpit_sgd, collective, outer},
+       {moshpit_sgd, collective, outer, automatic},
        number_of<&RunPlan::outlier_factor>,
        &RunPlan::outlier_factor},
   };
@@ -80,7 +80,7 @@ const std::vector<PlanOption>& plan_options() {
 }
 
 void declare_plan_options(CLI::App& command, PlanOptions& options) {
-  declare_mode(command, options.mode);
+  declare_mode(command, options.mode, /*has_auto=*/true);
   command
       .add_option("--rounds", options.rounds,
                   "Rounds of group averaging per averaging step. With fewer peers than the grid "
@@ -100,7 +100,7 @@ void declare_plan_options(CLI::App& command, PlanOptions& options) {
                   "Keep training for up to N local steps while averaging runs; 0 waits for it. In "
                   "collective mode, N counts micro-batches (default in moshpit-sgd and with "
                   "--fragments: up to a quarter of --period, or unlimited with --period-seconds; "
-                  "otherwise 0)")
+                  "in auto mode 100; otherwise 0)")
       ->check(CLI::Range(0, 1'000'000));
   command
       .add_option("--fragments", options.fragments,
@@ -131,10 +131,11 @@ void declare_plan_options(CLI::App& command, PlanOptions& options) {
       ->capture_default_str()
       ->check(positive_number());
   command
-      .add_option("--state-every", options.state_every,
-                  "collective, outer: every N averaging steps (with --fragments: periods), average "
-                  "the buffers, "
-                  "and the parameters and optimizer state if they differ")
+      .add_option(
+          "--state-every", options.state_every,
+          "collective, outer, auto: every N averaging steps (with fragments: periods), average "
+          "the buffers, "
+          "and the parameters and optimizer state if they differ")
       ->capture_default_str()
       ->check(CLI::Range(2, 1'000'000));
   declare_state_codec(command, options.state_codec);
@@ -164,20 +165,22 @@ void declare_plan_options(CLI::App& command, PlanOptions& options) {
 RunPlan with_options(RunPlan plan, const PlanOptions& options) {
   plan.mode = options.mode;
   plan.rounds = options.rounds;
-  plan.codec = options.codec;
   plan.state_codec = options.state_codec;
-  plan.period = options.period;
-  plan.period_time = std::chrono::milliseconds(std::llround(1000 * options.period_seconds));
-  plan.fragments = options.fragments;
-  plan.merge = options.merge;
-  plan.overlap = options.overlap.value_or(usual_overlap(plan));
-  plan.slow_momentum = options.slow_momentum;
   plan.target_batch = options.target_batch;
   plan.state_every = options.state_every;
-  plan.outer_rate = options.outer_rate;
-  plan.outer_momentum = options.outer_momentum;
   plan.outlier_factor = options.outlier_factor;
   plan.seed = options.seed;
+  if (plan.mode != TrainingMode::automatic) {
+    plan.codec = options.codec;
+    plan.period = options.period;
+    plan.period_time = std::chrono::milliseconds(std::llround(1000 * options.period_seconds));
+    plan.fragments = options.fragments;
+    plan.merge = options.merge;
+    plan.slow_momentum = options.slow_momentum;
+    plan.outer_rate = options.outer_rate;
+    plan.outer_momentum = options.outer_momentum;
+  }
+  plan.overlap = options.overlap.value_or(usual_overlap(plan));
   return plan;
 }
 

@@ -23,6 +23,7 @@ std::uint32_t size_of_batch(const RunPlan& plan, const TrainingOptions& options)
 double place_in_schedule(const Peer& peer, const Trainer& trainer) {
   const RunPlan& plan = peer.plan();
   if (plan.steps == 0) return 0;
+  if (plan.mode == TrainingMode::automatic) return trainer.passed();
   const bool together = plan.mode == TrainingMode::collective;
   auto steps = static_cast<double>(together ? trainer.steps_begun() : peer.newest_step());
   if (plan.mode == TrainingMode::moshpit_sgd && plan.period_time == Duration{0}) {
@@ -106,6 +107,7 @@ double LocalBatches::rate() const {
 std::uint64_t LocalBatches::clock() const {
   const RunPlan& plan = peer_.plan();
   if (plan.mode == TrainingMode::collective) return trainer_.steps_begun();
+  if (plan.mode == TrainingMode::automatic) return trainer_.position();
   return std::max(trainer_.local_steps(), trainer_.steps_begun() * plan.period / plan.fragments);
 }
 

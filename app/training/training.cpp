@@ -138,6 +138,7 @@ class LocalWork {
 
   void tell_warnings() {
     for (const std::string& warning : trainer_.take_warnings()) output_.warn(warning);
+    for (const std::string& line : trainer_.take_news()) output_.say(line);
   }
 
   void step_settled(const StepReport& report) {
@@ -220,9 +221,11 @@ class LocalWork {
   int say_farewell() const {
     output_.say(fmt::format("left the run after {} local steps", trainer_.local_steps()));
     if (const auto step = files_.step_kept(); step && !divergence_.newest_checkpoint_is_bad()) {
-      output_.say(
-          fmt::format("if all peers have stopped, 'moshpit run --resume {}' resumes from {}",
-                      options_.checkpoints, how_far(peer_.plan(), *step, 0)));
+      output_.say(fmt::format(
+          "if all peers have stopped, 'moshpit run --resume {}' resumes from {}",
+          options_.checkpoints,
+          peer_.plan().mode == TrainingMode::automatic ? fmt::format("averaging step {}", *step)
+                                                       : how_far(peer_.plan(), *step, 0)));
     }
     return Interrupt::exit_code;
   }

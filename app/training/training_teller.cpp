@@ -75,11 +75,13 @@ void TrainingTeller::tell_progress(double loss, ProgressLines::Kind kind) {
                  {"bytes_sent", snapshot.bytes_sent}});
   const bool together = peer_.plan().mode == TrainingMode::collective;
   const std::uint64_t since = steps - trainer_.local_steps_given();
+  const std::string position = peer_.plan().mode == TrainingMode::automatic
+                                   ? how_far(peer_.plan(), 0, trainer_.position())
+                                   : how_far(peer_.plan(), snapshot.step, since);
   const std::string progress =
       fmt::format("{}  loss {:.3f}  {:5.0f} samples/s  {} peers  grid {}  averaging step {}  {}",
-                  how_far(peer_.plan(), snapshot.step, since), loss, speed,
-                  snapshot.connected.size() + 1, snapshot.grid.text(), snapshot.step,
-                  together ? peer_.run_progress().sentence : snapshot.waiting_for);
+                  position, loss, speed, snapshot.connected.size() + 1, snapshot.grid.text(),
+                  snapshot.step, together ? peer_.run_progress().sentence : snapshot.waiting_for);
   if (const auto line = lines_.line(progress, kind, now, time)) {
     output_.say(fitting(*line, STDOUT_FILENO));
   }
