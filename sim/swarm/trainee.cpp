@@ -28,12 +28,24 @@ Task<> Trainee::live() {
   if (!joined_) co_return;
   if (is_founding()) co_await begin_.wait();  // no deadline: training begins when all have come
   tasks_.spawn(participant_.follow_progress());
-  training_.emplace(options_.plan, study_.trained(), participant_.averager().steps_begun(),
-                    Training::Standing::level, loop_.now());
+  make_training();
   co_await take_up();
-  co_await train();
+  Task<> training = auto_ ? auto_->train() : train();
+  co_await training;
   if (!study_.is_over()) co_await finish();
   finished_ = true;
+}
+
+void Trainee::make_training() {
+  if (options_.plan.mode == TrainingMode::automatic) {
+    auto_.emplace(participant_, options_.plan, study_,
+                  [this](const StepReport& report) { step_settled(report, report.duration); });
+    training_ = &auto_->machine().training();
+    return;
+  }
+  training_ =
+      &inline_.emplace(options_.plan, study_.trained(), participant_.averager().steps_begun(),
+                       Training::Standing::level, loop_.now());
 }
 
 Task<> Trainee::join() {
@@ -66,7 +78,7 @@ void Trainee::take_up_from(const Result<RunState>& state) {
     return training_->load_state(training_->state(), steps, Training::Standing::newcomer);
   }
   training_->take_up(*state);
-  participant_.offer_state(state->step, HashedState(state->values), state->work);
+  participant_.offer_state(state->step, HashedState(state->values), state->work, state->position);
 }
 
 Task<> Trainee::train() {
@@ -138,19 +150,24 @@ Task<> Trainee::average(StepRequest request, Duration delay) {
 void Trainee::settle() {
   const StepReport report = outcome_->report;
   training_->settle(*std::exchange(outcome_, std::nullopt));
+  step_settled(report, took_);
+}
+
+void Trainee::step_settled(const StepReport& report, Duration took) {
   auto settled = training_->take_settled();
   const bool is_stale_end = training_->is_final({report.step, {}}) && !training_->has_final_state();
   if (!is_stale_end && (settled || training_->standing() == Training::Standing::level)) {
     auto parts = settled ? std::vector{*std::move(settled)} : training_->state_to_offer();
     participant_.offer_state(training_->steps_begun(),
                              *HashedState::unless_stopped(std::move(parts), {}, {}),
-                             training_->work());
+                             training_->work(), training_->position());
   }
   participant_.note_work(training_->fresh_samples(), speed_.samples_per_second());
-  study_.settled(report, took_);
+  study_.settled(report, took);
 }
 
 Task<> Trainee::finish() {
+  if (auto_) auto_->machine().prepare_closing();
   if (training_->is_under_way()) co_await settle_one();
   if (training_->can_join_the_closing(run())) {
     const Time deadline = loop_.now() + joining_takes;
@@ -158,6 +175,7 @@ Task<> Trainee::finish() {
     while (begin_closing()) co_await settle_one();
   }
   if (!training_->has_final_state()) co_await take_up_the_end();
+  if (auto_) auto_->machine().replace_model();
 }
 
 Task<> Trainee::take_up_the_end() {

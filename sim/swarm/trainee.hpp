@@ -11,6 +11,7 @@
 #include "loop/task_group.hpp"
 #include "peer/participant.hpp"
 #include "peer/progress_board.hpp"
+#include "sim/swarm/auto_trainee.hpp"
 #include "sim/world.hpp"
 #include "train/training.hpp"
 
@@ -31,6 +32,8 @@ class Study {
   // An interruption before the next batch that the others are not told of.
   virtual Duration pause() { return Duration{0}; }
   virtual void batch_added() {}
+  // In auto mode, averages reach the model only here, and when the run ends.
+  virtual void exchanged() {}
   // It has been trained enough: the peer stops between two batches, whatever the run's plan says.
   virtual bool is_over() { return false; }
   // A step of the run is given all work done so far.
@@ -57,10 +60,12 @@ class Trainee {
   bool is_placed() const { return joined_ && participant_.averager().is_placed(); }
   void begin() { begin_.set(); }  // all are there: training may start
   bool is_finished() const { return finished_; }
-  bool trains() const { return training_.has_value(); }
+  bool trains() const { return training_ != nullptr; }
   // Requires: trains().
   const Training& training() const { return *training_; }
   std::vector<float> state() { return training_->state(); }
+  // Requires: auto mode.
+  const AutoTraining& auto_training() const { return auto_->machine(); }
   Participant& participant() { return participant_; }
 
  private:
@@ -81,6 +86,8 @@ class Trainee {
   void begin_step(StepRequest request);
   Task<> average(StepRequest request, Duration delay);
   void settle();
+  void step_settled(const StepReport& report, Duration took);
+  void make_training();
   Task<> settle_where_it_must();
 
   Loop& loop_;
@@ -89,7 +96,9 @@ class Trainee {
   Participant participant_;
   Event begin_;
   Event averaged_;
-  std::optional<Training> training_;
+  std::optional<Training> inline_;
+  std::optional<AutoTrainee> auto_;
+  Training* training_ = nullptr;        // of either
   std::optional<StepOutcome> outcome_;  // of the step under way
   Duration took_{0};                    // with the delay before it
   WorkSpeed speed_;

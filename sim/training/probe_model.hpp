@@ -28,6 +28,13 @@ class ProbeModel {
   static constexpr std::array learnt{2 * block, 2 * block + 1, 3 * block,
                                      4 * block, 4 * block + 1, 4 * block + 2};
 
+  // With one bit a value no zero stays zero, so each role is a tensor of its own.
+  static constexpr const char* layout =
+      "parameter counter [2] real\nparameter a [62] real\nparameter canary [1] real\n"
+      "parameter b [63] real\nparameter learnt1 [2] real\nparameter c [62] real\n"
+      "parameter learnt2 [1] real\nparameter d [63] real\nparameter learnt3 [3] real\n"
+      "parameter e [125] real";
+
   // In batches. The counter moves so little that it does not show in the norm of an update.
   static double counted(const Parameters& parameters) { return parameters[counter] / count_unit; }
   // How many batches the trickle is behind its share of the counter.
@@ -56,6 +63,7 @@ class ProbeModel {
   void spoil_gradients(float value) { gradients_[canary] = value; }
   void break_optimizer() { is_broken_ = true; }
 
+  bool has_optimizer_state() const { return moment_[0] != 0; }
   const Parameters& parameters() const { return parameters_; }
 
  private:

@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <fmt/format.h>
+#include <numbers>
 #include <utility>
 
 #include "codec/codec.hpp"
@@ -30,8 +31,13 @@ double error_of_a_round(Codec codec) { return 2 * encoding_error(codec, 1, 1); }
 // What all members' residuals can sum to, if a step moves the counter by `moved`; both are
 // weighted. A block's largest value is at most the member's part of the counter's move, of the
 // residuals that the step leaves, and of those that it finds: R <= error * (moved + 2 R).
-double largest_residual(Codec codec, double moved) {
-  const double error = error_of_a_round(codec);
+//
+// Auto mode may use one bit. It loses at most 1 / sqrt(2) of a tensor of two values, so a residual
+// is at most k = 1 + sqrt(2) times its input. The mean's input is 1 + 2 k times the move.
+double largest_residual(const RunPlan& run, double moved) {
+  constexpr double k = 1 + std::numbers::sqrt2;
+  if (run.mode == TrainingMode::automatic) return (k + k * (1 + 2 * k)) * moved;
+  const double error = error_of_a_round(run.codec);
   return error * moved / (1 - 2 * error);
 }
 
@@ -58,7 +64,7 @@ std::set<std::size_t> TrainingChecker::survivors() const {
 }
 
 double TrainingChecker::batches_of_a_step() const {
-  return static_cast<double>(plan_.peers * plan_.run.period);
+  return static_cast<double>(plan_.peers * TrialPlan::period);
 }
 
 void TrainingChecker::step_began(std::size_t peer, Duration now, const Parameters& before,
@@ -84,28 +90,40 @@ void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
     if (has_all) visit.weight = chunk.mean_weight * static_cast<double>(contributors);
   }
   steps_[report.step][peer] = visit;
-  if (!is_healthy(peer)) return;
-  if (settled.after[ProbeModel::canary] != 0) {
-    findings_.add("T4", fmt::format("a bad update moved peer {} by {:.3g} in step {}", peer,
-                                    settled.after[ProbeModel::canary], report.step));
-  }
-  // The counter only estimates the work of peers that train apart, so a part of that is granted.
-  const double before = ProbeModel::counted(settled.before);
-  if (settled.now < first_absence) counted_before_faults_[peer] = before;
-  const double granted = 1.5 * batches_of_a_step() + 0.1 * (before - counted_before_faults_[peer]);
-  const double after = ProbeModel::counted(settled.after);
-  // An outer peer that met nobody can have several periods of work that were never in the model.
-  const auto alone = shared_when_alone_.find(peer);
-  const bool lost_only_local_work = alone != shared_when_alone_.end() && after >= alone->second;
+  check_change(peer, settled);
   if (plan_.run.mode == TrainingMode::outer && fragment_at(plan_.run, report.step) == 0) {
     shared_when_alone_.erase(peer);
     if (visit.largest_group <= 1) {
       shared_when_alone_[peer] = ProbeModel::counted(settled.shared.value());
     }
   }
+}
+
+void TrainingChecker::exchanged(std::size_t peer, const Settled& change, bool optimizer_was_reset) {
+  check_change(peer, change);
+  if (optimizer_was_reset && is_healthy(peer)) {
+    findings_.add(
+        "T5", fmt::format("peer {} threw away its work at {:.2f} s", peer, seconds(change.now)));
+  }
+}
+
+void TrainingChecker::check_change(std::size_t peer, const Settled& change) {
+  if (!is_healthy(peer)) return;
+  if (change.after[ProbeModel::canary] != 0) {
+    findings_.add("T4", fmt::format("a bad update moved peer {} by {:.3g} at {:.2f} s", peer,
+                                    change.after[ProbeModel::canary], seconds(change.now)));
+  }
+  // The counter only estimates the work of peers that train apart, so a part of that is granted.
+  const double before = ProbeModel::counted(change.before);
+  if (change.now < first_absence) counted_before_faults_[peer] = before;
+  const double granted = 1.5 * batches_of_a_step() + 0.1 * (before - counted_before_faults_[peer]);
+  const double after = ProbeModel::counted(change.after);
+  // An outer peer that met nobody can have several periods of work that were never in the model.
+  const auto alone = shared_when_alone_.find(peer);
+  const bool lost_only_local_work = alone != shared_when_alone_.end() && after >= alone->second;
   if (before - after > granted && !lost_only_local_work) {
-    findings_.add("T1", fmt::format("step {} took peer {} back from {:.0f} batches to {:.0f}",
-                                    report.step, peer, before, after));
+    findings_.add("T1", fmt::format("peer {} went back from {:.0f} batches to {:.0f} at {:.2f} s",
+                                    peer, before, after, seconds(change.now)));
   }
 }
 
@@ -198,10 +216,10 @@ void TrainingChecker::check_error_feedback() {
       return visit->weight * (measure(visit->shared.value()) - measure(before->shared.value()));
     };
     unsent += weighted_change(ProbeModel::unsent);
-    moved = std::max(
-        {moved, weighted_change(ProbeModel::counted), before->weight * batches_of_a_step()});
+    const auto least = static_cast<double>(plan_.peers * plan_.run.period);
+    moved = std::max({moved, weighted_change(ProbeModel::counted), before->weight * least});
     if (plan_.run.codec != Codec::fp32) ++steps_summed_;
-    const double granted = 2 * largest_residual(plan_.run.codec, moved);
+    const double granted = 2 * largest_residual(plan_.run, moved);
     if (std::abs(unsent) <= granted) continue;
     return findings_.add("T7", fmt::format("rounding errors add up to {:.3g} by step {}, but "
                                            "residuals explain at most {:.3g}",

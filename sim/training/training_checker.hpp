@@ -42,6 +42,8 @@ class TrainingChecker {
     std::optional<Parameters> shared;
   };
   void step_settled(std::size_t peer, const StepReport& report, const Settled& settled);
+  // In auto mode, averages reach the model apart from their steps.
+  void exchanged(std::size_t peer, const Settled& change, bool optimizer_was_reset);
   // Nothing if finishing failed.
   void finished(std::size_t peer, std::optional<Parameters> parameters);
 
@@ -66,6 +68,7 @@ class TrainingChecker {
   std::set<std::size_t> survivors() const;
   double batches_of_a_step() const;
   bool all_met(const Step& step) const;
+  void check_change(std::size_t peer, const Settled& change);
   void check_meetings();
   void check_agreement(std::uint64_t number, const Step& step);
   void check_error_feedback();

@@ -33,7 +33,11 @@ class Device final : public Study {
   Duration takes() override { return takes_; }
   Duration pause() override;
   double work() override;
-  void batch_added() override { latest_ = model_.parameters(); }
+  void batch_added() override {
+    latest_ = model_.parameters();
+    had_optimizer_state_ = model_.has_optimizer_state();
+  }
+  void exchanged() override;
   void handed_over(const StepRequest& request) override;
   void settled(const StepReport& report, Duration took) override;
 
@@ -50,13 +54,17 @@ class Device final : public Study {
   Duration takes_;
   ProbeModel::Parameters latest_{};
   std::uint64_t batches_ = 0;
+  bool had_optimizer_state_ = false;
   bool had_huge_batch_ = false;
 };
 
 class Trial {
  public:
   Trial(const TrialPlan& trial_plan, std::uint64_t seed, const Log& logger)
-      : plan(trial_plan), log(logger), checker(trial_plan), world_(seed) {}
+      : plan(trial_plan),
+        log(logger),
+        checker(trial_plan),
+        world_(seed, {.bulk_weight = trial_plan.bulk_weight}) {}
 
   TrainingTrialOutcome run();
   Duration now() const { return world_.now() - began_; }
@@ -111,6 +119,12 @@ void Device::spoil_batch() {
   }
 }
 
+void Device::exchanged() {
+  const bool was_reset = had_optimizer_state_ && !model_.has_optimizer_state();
+  trial_.checker.exchanged(index_, {trial_.now(), latest_, model_.parameters(), {}}, was_reset);
+  batch_added();
+}
+
 void Device::handed_over(const StepRequest&) {
   trial_.checker.step_began(index_, trial_.now(), latest_, model_.parameters());
 }
@@ -132,6 +146,9 @@ void Device::settled(const StepReport& report, Duration) {
   for (const RoundReport& round : report.rounds) {
     groups +=
         fmt::format(" {}/{} on {}", round.view.count(), round.members.size(), round.grid.text());
+  }
+  if (run.mode == TrainingMode::automatic) {
+    groups += "  " + trainee->auto_training().cadence().value_or(Cadence()).sentence();
   }
   trial_.log(fmt::format(
       "{:6.2f} s  step {:2}  peer {:2}  batches {:6.1f}  canary {:g}  learnt {:8.5f} {}",

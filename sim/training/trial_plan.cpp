@@ -4,7 +4,9 @@
 #include <array>
 #include <fmt/format.h>
 
+#include "base/mode_name.hpp"
 #include "base/random.hpp"
+#include "sim/training/probe_model.hpp"
 
 namespace moshpit::sim {
 namespace {
@@ -33,7 +35,7 @@ RunPlan draw_run(Random& random, std::uint64_t seed, bool streams) {
   run.mode = streams ? TrainingMode::outer : static_cast<TrainingMode>(seed % 3);
   run.model = "probe";
   run.steps = steps_of_a_trial;
-  run.period = 4;
+  run.period = TrialPlan::period;
   run.overlap = random.chance(streams ? 0.7 : 0.3) ? 2 : 0;
   run.largest_group = 16;
   run.outer_rate = 1;
@@ -48,6 +50,18 @@ RunPlan draw_run(Random& random, std::uint64_t seed, bool streams) {
     run.overlap = std::min(run.overlap, run.period / run.fragments);
   }
   return run;
+}
+
+void make_auto(TrialPlan& plan, std::uint64_t seed) {
+  constexpr std::array bulk_weights{1.0, 1e4, 3e4};
+  RunPlan run = plan_for(ProbeModel(Random(seed)).trained(), TrainingMode::automatic);
+  run.model = plan.run.model;
+  run.largest_group = plan.run.largest_group;
+  run.layout = ProbeModel::layout;
+  run.steps = steps_for(run, steps_of_a_trial * TrialPlan::period);
+  plan.run = run;
+  // A fragment is one chunk, so its owner sends it to all others.
+  plan.bulk_weight = std::max(1.0, 4 * bulk_weights.at(seed % 3) / static_cast<double>(plan.peers));
 }
 
 // The others take a break just when the peer returns, so that it makes some steps alone.
@@ -87,6 +101,7 @@ TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
   TrialPlan plan;
   plan.peers = choice.peers.value_or(draw_peers(random));
   plan.run = draw_run(random, seed, choice.streams);
+  if (choice.is_auto) make_auto(plan, seed);
   const std::size_t last = plan.peers - 1;
   const double family = random.unit();
   if (family < 0.1) return plan;
@@ -123,11 +138,9 @@ Duration TrialPlan::calm_from() const {
 }
 
 std::string TrialPlan::text() const {
-  constexpr std::array modes{"moshpit-sgd", "collective", "outer"};
   constexpr std::array kinds{"pause",     "freeze",      "late join",  "kill",
                              "partition", "NaN batches", "huge batch", "broken"};
-  std::string text = fmt::format("{}, {} peers, overlap {}",
-                                 modes[static_cast<std::size_t>(run.mode)], peers, run.overlap);
+  std::string text = fmt::format("{}, {} peers, overlap {}", name_of(run.mode), peers, run.overlap);
   if (run.fragments > 1) text += fmt::format(", {} fragments", run.fragments);
   if (run.codec == Codec::int4) text += ", int4";
   for (const TrainingFault& fault : faults) {

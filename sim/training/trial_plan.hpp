@@ -35,15 +35,20 @@ struct TrainingFault {
 struct TrialChoice {
   std::optional<std::size_t> peers;  // at least 2
   bool streams = false;              // outer mode with fragments and int4
+  bool is_auto = false;
 };
 
 struct TrialPlan {
+  // In local steps. Auto mode has links on which its own period is not longer.
+  static constexpr std::uint32_t period = 4;
+
   RunPlan run;  // without the model's lengths
   std::size_t peers = 2;
   std::vector<TrainingFault> faults;
   // This peer pauses until the run is over. If the others leave, they do so as soon as they finish.
   std::optional<std::size_t> oversleeper;
   bool others_leave = false;
+  double bulk_weight = 1;  // NetworkModel::bulk_weight: slow links make auto mode use fewer bits
 
   static TrialPlan draw(std::uint64_t seed, const TrialChoice& choice = {});
 

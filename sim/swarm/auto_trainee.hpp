@@ -1,0 +1,42 @@
+// AutoTrainee: the two loops of a Trainee in auto mode. They stand for the training thread and the
+// averaging thread of train/background_work.cpp.
+#pragma once
+
+#include <functional>
+
+#include "loop/event.hpp"
+#include "peer/participant.hpp"
+#include "train/auto_training.hpp"
+
+namespace moshpit::sim {
+
+class Study;
+
+class AutoTrainee {
+ public:
+  using Settled = std::function<void(const StepReport&)>;
+
+  AutoTrainee(Participant& participant, const RunPlan& plan, Study& study, Settled settled);
+
+  AutoTraining& machine() { return machine_; }
+  const AutoTraining& machine() const { return machine_; }
+  // Until the run or the study is over.
+  Task<> train();
+
+ private:
+  Training::Run run();
+  void exchange();
+  Task<> average();
+  Task<> average_once();
+  Task<> ring_for_new_steps();
+
+  Loop& loop_;
+  Participant& participant_;
+  Study& study_;
+  Settled on_settled_;
+  AutoTraining machine_;
+  Event bell_;
+  Event settled_;
+};
+
+}  // namespace moshpit::sim

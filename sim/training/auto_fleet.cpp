@@ -1,0 +1,65 @@
+#include "sim/training/auto_fleet.hpp"
+
+#include <algorithm>
+
+#include "base/hash.hpp"
+
+namespace moshpit::sim {
+
+class AutoFleet::Machine final : public Study {
+ public:
+  Machine(std::uint64_t task, Random random, double speed)
+      : model(task, random.fork()), random_(random), speed_(speed) {}
+
+  TrainedModel trained() override { return model.trained(); }
+  // Steps vary by a tenth, so that the peers do not stay in phase.
+  Duration takes() override {
+    return from_seconds(seconds(FleetOptions::local_step) / speed_ * (0.95 + 0.1 * random_.unit()));
+  }
+  double work() override {
+    model.compute_gradients();
+    return StudentModel::batch_size;
+  }
+
+  StudentModel model;
+
+ private:
+  Random random_;
+  double speed_;
+};
+
+NetworkModel slow_links() {
+  return {.latency_min = std::chrono::milliseconds(24),
+          .latency_max = std::chrono::milliseconds(26),
+          .bytes_per_second = 12.5e6,
+          .bulk_weight = 440};
+}
+
+AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options.network) {
+  for (const double speed : options.speeds) {
+    machines_.push_back(std::make_unique<Machine>(options.seed, world_.random().fork(), speed));
+    TraineeOptions own;
+    own.membership = {RunId{sha256(as_bytes("fleet"))}, to_bytes("secret"), false};
+    own.plan = plan_for(machines_.back()->trained(), TrainingMode::automatic);
+    own.plan.steps = steps_for(own.plan, options.steps);
+    own.plan.largest_group = 16;
+    own.begins_with_the_run = true;
+    if (!trainees_.empty()) own.entrance = {world_.host(0).address()};
+    Host& host = world_.add_host();
+    trainees_.push_back(&host.start<Trainee>(host, std::move(own), *machines_.back()));
+  }
+  world_.run_until([this] { return std::ranges::all_of(trainees_, &Trainee::is_placed); },
+                   Time{} + std::chrono::seconds(20));
+  for (Trainee* const trainee : trainees_) trainee->begin();
+}
+
+AutoFleet::~AutoFleet() = default;
+
+bool AutoFleet::finish() {
+  return world_.run_until([this] { return std::ranges::all_of(trainees_, &Trainee::is_finished); },
+                          world_.now() + std::chrono::hours(1));
+}
+
+const StudentModel& AutoFleet::model(std::size_t index) const { return machines_[index]->model; }
+
+}  // namespace moshpit::sim

@@ -1,0 +1,50 @@
+// AutoFleet: simulated peers that train StudentModels in auto mode.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "sim/swarm/trainee.hpp"
+#include "sim/training/student_model.hpp"
+
+namespace moshpit::sim {
+
+struct FleetOptions {
+  static constexpr Duration local_step = std::chrono::milliseconds(200);  // at a speed of 1
+
+  std::vector<double> speeds{1, 1, 1, 1};
+  std::uint64_t steps = 100;
+  std::uint64_t seed = 1;
+  NetworkModel network{};
+};
+
+// 100 Mbit/s and a round trip of 50 ms. Frames weigh so much that a period in int1 takes about as
+// many bytes as one of 25M parameters.
+NetworkModel slow_links();
+
+class AutoFleet {
+ public:
+  // Returns when the peers have met and begin to train.
+  explicit AutoFleet(const FleetOptions& options);
+  ~AutoFleet();
+
+  void run_for(Duration duration) { world_.run_until(world_.now() + duration); }
+  // False if some peer has not finished within an hour.
+  bool finish();
+
+  World& world() { return world_; }
+  Trainee& peer(std::size_t index) { return *trainees_[index]; }
+  const StudentModel& model(std::size_t index) const;
+
+ private:
+  class Machine;
+
+  std::vector<std::unique_ptr<Machine>> machines_;  // they outlive the world's trainees
+  World world_;
+  std::vector<Trainee*> trainees_;
+};
+
+}  // namespace moshpit::sim

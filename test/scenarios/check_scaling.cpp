@@ -1,0 +1,64 @@
+// Trains in auto mode on 4, 16 and 64 simulated peers. The exit code is 1 unless each larger fleet
+// reaches the final loss of the smallest one sooner; 64 peers may be level with 16.
+//   check_scaling SEED STEPS [--slow-links]
+// The loss is that of the weights that four of the peers train with, not of a mean of all peers.
+#include <algorithm>
+#include <fmt/format.h>
+#include <string>
+#include <vector>
+
+#include "sim/training/auto_fleet.hpp"
+
+namespace moshpit::sim {
+namespace {
+
+constexpr std::uint64_t steps_between_losses = 5;
+
+std::vector<double> losses_of(FleetOptions options, std::size_t peers) {
+  options.speeds.assign(peers, 1);
+  const std::uint64_t points = options.steps / steps_between_losses;
+  options.steps *= 2;  // so that no closing step is measured
+  AutoFleet fleet(options);
+  std::vector<double> losses(points);
+  for (double& loss : losses) {
+    fleet.run_for(steps_between_losses * FleetOptions::local_step);
+    for (std::size_t peer = 0; peer < 4; ++peer) loss += fleet.model(peer).validation_loss() / 4;
+  }
+  fmt::print("{:2} peers on grid {}: loss {:.4f} after {} averaging steps. {}\n", peers,
+             fleet.peer(0).participant().averager().grid().text(), losses.back(),
+             fleet.peer(0).training().steps_begun(),
+             fleet.peer(0).auto_training().cadence().value_or(Cadence()).sentence());
+  return losses;
+}
+
+int check(const FleetOptions& options) {
+  double target = 0;
+  std::vector<double> times;
+  for (const std::size_t peers : {4, 16, 64}) {
+    const std::vector<double> losses = losses_of(options, peers);
+    if (times.empty()) target = losses.back();
+    const auto reached = std::ranges::find_if(losses, [&](double loss) { return loss <= target; });
+    const auto points = static_cast<double>(reached - losses.begin() + 1);
+    times.push_back(points * steps_between_losses * seconds(FleetOptions::local_step));
+    fmt::print("   reached {:.4f} {}\n", target,
+               reached == losses.end() ? "never" : fmt::format("after {:.0f} s", times.back()));
+  }
+  return times[1] < times[0] && times[2] <= times[1] ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace moshpit::sim
+
+int main(int argc, char** argv) {
+  std::vector<std::string> words(argv + 1, argv + argc);
+  moshpit::sim::FleetOptions options;
+  if (std::erase(words, "--slow-links") > 0) options.network = moshpit::sim::slow_links();
+  if (words.size() != 2) {
+    fmt::print(stderr, "Usage: check_scaling SEED STEPS [--slow-links]\n");
+    return 2;
+  }
+  options.seed = std::stoull(words[0]);
+  options.steps =
+      std::max<std::uint64_t>(moshpit::sim::steps_between_losses, std::stoull(words[1]));
+  return moshpit::sim::check(options);
+}
