@@ -66,6 +66,7 @@ void MassJudge::ended(const RoundReport& report, const Brought& brought,
   Sums& sums = rounds_[report.id];
   sums.held.resize(held.values.size(), 0.0);
   sums.implied.resize(held.values.size(), 0.0);
+  sums.residuals.resize(held.values.size(), 0.0);
   sums.shares.resize(report.chunks.size());
   ++sums.finished;
   sums.lossless = sums.lossless && report.lost.empty();
@@ -92,6 +93,7 @@ void MassJudge::add(Sums& sums, const RoundReport& report, std::size_t index,
   const WeightedVector& own = *brought[report.self];
   for (std::size_t i = chunk.begin; i < chunk.end; ++i) {
     sums.held[i] += held.weights[index] * held.contribution(i);
+    sums.residuals[i] += held.weights[index] * std::abs(held.contribution(i) - held.values[i]);
     if (!chunk.averaged) sums.implied[i] += own.weights[index] * own.contribution(i);
   }
   if (!chunk.averaged) return;
@@ -117,6 +119,8 @@ const MassJudge::Share& MassJudge::share_of(Sums& sums, const ChunkReport& chunk
 
 void MassJudge::judge(const RoundReport& report, const Brought& brought, const Sums& sums) {
   const bool whole = sums.finished == report.members.size() && sums.lossless;
+  // Without a level for zero, a residual can be far larger than its value, and is an fp32 itself.
+  const bool lacks_zero = codec_ == Codec::int2 || codec_ == Codec::int1;
   MemberSet all;
   for (std::size_t i = 0; i < report.members.size(); ++i) all.set(i);
   const Brought known = known_of(brought, all);
@@ -126,7 +130,8 @@ void MassJudge::judge(const RoundReport& report, const Brought& brought, const S
       const Mass before = mass_of(known, i, chunk);
       const double expected = whole ? before.sum : sums.implied[i];
       const double off = std::abs(sums.held[i] - expected);
-      if (off <= owed + tolerance(report.members.size(), before.magnitude)) continue;
+      const double magnitude = before.magnitude + (lacks_zero ? sums.residuals[i] : 0);
+      if (off <= owed + tolerance(report.members.size(), magnitude)) continue;
       return findings_.add(
           "R8", fmt::format("step {}, round {}: the weighted sum of a group with {} is off by {} "
                             "at element {}{}",

@@ -40,6 +40,7 @@ class MassJudge {
     std::size_t finished = 0;
     bool lossless = true;
     std::vector<double> held;
+    std::vector<double> residuals;  // their weighted sizes
     std::vector<double> implied;
     std::vector<Share> shares;  // one a chunk
     // Of the last member that finished before the round was judged.
