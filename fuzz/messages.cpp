@@ -61,6 +61,7 @@ Provenance example_provenance() {
   provenance.work = provenance.step_work = provenance.weight = 32;
   provenance.sketch = Sketch{1, -2};
   provenance.optimizer_settings = "lr=0.1";
+  provenance.tempo = Tempo{{0.25, 0.5}, Codec::int2, 7};
   return provenance;
 }
 

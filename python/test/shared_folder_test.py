@@ -102,8 +102,9 @@ class SharedFolder(unittest.TestCase):
         trainer = moshpit.Trainer(peer, line)
         clock = mock.Mock(return_value=time.monotonic())
 
-        def save(*_):
+        def save(*arguments):
             clock.return_value += 100
+            return moshpit.save_checkpoint(*arguments)
 
         with mock.patch("moshpit.shared_folder.time.monotonic", clock), \
                 mock.patch("moshpit._folder.checkpoints.save_checkpoint",
