@@ -50,27 +50,36 @@ void AutoTrainee::exchange() {
 }
 
 Task<> AutoTrainee::average() {
+  TaskGroup steps(loop_);
   while (true) {
     bell_.reset();
+    settle_steps();
     const Time due = machine_.due_at(run()).value_or(loop_.now() + std::chrono::hours(1));
     if (due <= loop_.now()) {
-      co_await average_once();
+      steps.spawn(make_step(machine_.begin(run()), steps_.emplace_back()));
     } else {
       co_await bell_.wait_until(due);
     }
-    settled_.set();
   }
 }
 
-Task<> AutoTrainee::average_once() {
-  StepRequest request = machine_.begin(run());
+Task<> AutoTrainee::make_step(StepRequest request, std::optional<StepOutcome>& outcome) {
   study_.handed_over(request);
   const Duration delay = study_.delay();
   if (delay > Duration{0}) co_await loop_.sleep_for(delay);
-  auto outcome = co_await participant_.average(std::move(request));
-  const StepReport report = outcome.report;
-  machine_.settle(std::move(outcome), Duration{0});
-  on_settled_(report);
+  auto ended = co_await participant_.average(std::move(request));
+  outcome = std::move(ended);
+  bell_.set();
+}
+
+void AutoTrainee::settle_steps() {
+  for (; !steps_.empty() && steps_.front(); steps_.pop_front()) {
+    StepOutcome outcome = std::move(steps_.front()).value_or(StepOutcome());
+    const StepReport report = outcome.report;
+    machine_.settle(std::move(outcome), Duration{0});
+    on_settled_(report);
+  }
+  if (!machine_.must_wait(run())) settled_.set();
 }
 
 Task<> AutoTrainee::ring_for_new_steps() {

@@ -2,7 +2,9 @@
 // averaging thread of train/background_work.cpp.
 #pragma once
 
+#include <deque>
 #include <functional>
+#include <optional>
 
 #include "loop/event.hpp"
 #include "peer/participant.hpp"
@@ -27,7 +29,8 @@ class AutoTrainee {
   Training::Run run();
   void exchange();
   Task<> average();
-  Task<> average_once();
+  Task<> make_step(StepRequest request, std::optional<StepOutcome>& outcome);
+  void settle_steps();
   Task<> ring_for_new_steps();
 
   Loop& loop_;
@@ -35,6 +38,7 @@ class AutoTrainee {
   Study& study_;
   Settled on_settled_;
   AutoTraining machine_;
+  std::deque<std::optional<StepOutcome>> steps_;  // under way, oldest first
   Event bell_;
   Event settled_;
 };

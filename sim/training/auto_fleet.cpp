@@ -20,8 +20,12 @@ class AutoFleet::Machine final : public Study {
     model.compute_gradients();
     return StudentModel::batch_size;
   }
+  void settled(const StepReport& report, Duration) override {
+    if (on_step) on_step(report);
+  }
 
   StudentModel model;
+  std::function<void(const StepReport&)> on_step;
 
  private:
   Random random_;
@@ -38,11 +42,14 @@ NetworkModel slow_links() {
 AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options.network) {
   for (const double speed : options.speeds) {
     machines_.push_back(std::make_unique<Machine>(options.seed, world_.random().fork(), speed));
+    if (options.on_step)
+      machines_.back()->on_step = std::bind_front(options.on_step, trainees_.size());
     TraineeOptions own;
     own.membership = {RunId{sha256(as_bytes("fleet"))}, to_bytes("secret"), false};
     own.plan = plan_for(machines_.back()->trained(), TrainingMode::automatic);
     own.plan.steps = steps_for(own.plan, options.steps);
-    own.plan.largest_group = 16;
+    own.plan.largest_group = options.largest_group;
+    own.plan.grid = Grid::fitting(options.speeds.size(), options.largest_group);  // as min_peers
     own.begins_with_the_run = true;
     if (!trainees_.empty()) own.entrance = {world_.host(0).address()};
     Host& host = world_.add_host();

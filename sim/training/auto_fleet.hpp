@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -19,6 +20,8 @@ struct FleetOptions {
   std::uint64_t steps = 100;
   std::uint64_t seed = 1;
   NetworkModel network{};
+  std::uint32_t largest_group = 16;
+  std::function<void(std::size_t peer, const StepReport&)> on_step{};
 };
 
 // 100 Mbit/s and a round trip of 50 ms. Frames weigh so much that a period in int1 takes about as

@@ -88,14 +88,14 @@ void StudentModel::step() {
   }
 }
 
-double StudentModel::validation_loss() const {
+double StudentModel::validation_loss(const std::vector<float>& weights) const {
   constexpr int samples = 256;
   Random random(0);
   Activations units{};
   double sum = 0;
   for (int sample = 0; sample < samples; ++sample) {
     const StudentInput input = random_input(random);
-    const double error = output_of(parameters_, input, units) - output_of(teacher_, input, units);
+    const double error = output_of(weights, input, units) - output_of(teacher_, input, units);
     sum += error * error;
   }
   return sum / samples;

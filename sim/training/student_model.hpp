@@ -20,7 +20,9 @@ class StudentModel {
   TrainedModel trained();
   void compute_gradients();
   // The mean squared distance to the teacher on fixed inputs, without noise.
-  double validation_loss() const;
+  double validation_loss() const { return validation_loss(parameters_); }
+  // The same for other weights.
+  double validation_loss(const std::vector<float>& weights) const;
   const std::vector<float>& parameters() const { return parameters_; }
 
  private:

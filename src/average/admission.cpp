@@ -67,7 +67,6 @@ Admission::Admission(const StepRequest& request, double outlier_factor)
     : submission_(*request.submission), rules_{request.what, outlier_factor} {
   review_.provenance = submission_.provenance;
   review_.provenance.weight = request.weight;
-  review_.provenance.brings_state = !submission_.state.empty();
 }
 
 Bytes Admission::note() const { return encode(review_.provenance); }
@@ -112,12 +111,22 @@ void Admission::compare_replicas(const Group* group) {
   const bool all_agree =
       !all_take_part || std::ranges::all_of(verdict_.members, &MemberVerdict::is_in_line);
   own.saw_apart = !all_agree || std::ranges::any_of(members_, &Provenance::saw_apart);
-  const auto is_equal = [this](const Provenance& one) { return one.sketch == members_[0].sketch; };
-  const bool differ = !all_agree || (is_common_check() && !std::ranges::all_of(members_, is_equal));
+  if (own.tempo) own.brings_state = std::ranges::any_of(members_, &Provenance::brings_state);
+  if (group == nullptr || !all_take_part || !is_repair_due(all_agree)) return;
   for (std::size_t i = 0; i < members_.size(); ++i) {
-    const bool can_give = members_[i].brings_state && verdict_.members[i].gives_state;
-    if (can_give && differ && group != nullptr) group_for_state_ = *group;
+    const bool has_it_at_hand = members_[i].brings_state || members_[i].tempo;
+    if (has_it_at_hand && verdict_.members[i].gives_state) group_for_state_ = *group;
   }
+}
+
+// In auto mode, all last groups of a grid average the state in the same step, after a request that
+// has spread through its rounds. One that did so alone would miss steps, and need the state again.
+bool Admission::is_repair_due(bool all_agree) const {
+  const Provenance& own = review_.provenance;
+  const auto is_equal = [this](const Provenance& one) { return one.sketch == members_[0].sketch; };
+  const bool are_equal = all_agree && std::ranges::all_of(members_, is_equal);
+  if (!own.tempo || rules_.grid_dimensions == 1) return is_common_check() ? !are_equal : !all_agree;
+  return own.brings_state && (!is_common_check() || !are_equal || own.saw_apart);
 }
 
 bool Admission::is_common_check() const {
@@ -198,7 +207,12 @@ double Admission::work_in(const RoundReport& report) const {
 WeightedVector Admission::state_to_give(std::size_t elements) const {
   const Values& given = only_buffers_ ? submission_.buffers : submission_.state;
   if (given.empty()) return {std::vector<float>(elements), 0};
-  return {given, verdict_.members[self_].gives_state ? 1.0 : 0.0};
+  const double weight = verdict_.members[self_].gives_state ? 1 : 0;
+  if (only_buffers_ || given.size() == elements) return {given, weight};
+  const auto with_buffers = [&](std::span<float> out) {
+    std::ranges::copy(submission_.buffers, std::ranges::copy(given, out.begin()).out);
+  };
+  return {Values::written(elements, {}, with_buffers), weight};
 }
 
 void Admission::state_averaged(const RoundReport& report, Values state) {
@@ -220,9 +234,11 @@ Review Admission::review() const {
                     steps_behind(after.work, before.work, after.step_work) > 0;
   // A broken replica falls behind in work, so it cannot win when its steps look normal again.
   if (!has_broken_replica || !review.state.empty()) review.samples = after.weight * contributors_;
-  // On a larger grid, other groups may still need the state, until the next check.
-  const bool all_have_it = rules_.grid_dimensions == 1 && !review.state.empty();
-  review.needs_state = (after.saw_apart || (after.brings_state && !after.is_check)) && !all_have_it;
+  // On a larger grid, other groups may still need the state, until the next check. In auto mode they
+  // have got it in this step too.
+  const bool all_have_it = (rules_.grid_dimensions == 1 || after.tempo) && !review.state.empty();
+  const bool keeps_offering = after.brings_state && !after.is_check && !after.tempo;
+  review.needs_state = (after.saw_apart || keeps_offering) && !all_have_it;
   return review;
 }
 

@@ -23,6 +23,7 @@ class Admission final : public Reviewer {
   Bytes note() const override;
   void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;
   std::optional<Codec> codec() const override;
+  bool needs_group_again() const override { return group_for_state_.has_value(); }
   void round_ended(const RoundReport& report) override;
 
   // After the last round: its group, if replicas differ there and a member brought a good state.
@@ -37,6 +38,7 @@ class Admission final : public Reviewer {
  private:
   void note_warnings(const Group* group);
   void compare_replicas(const Group* group);
+  bool is_repair_due(bool all_agree) const;
   bool is_common_check() const;
   void share_buffers(const Group& group);
   void become_mean(const RoundReport& report);

@@ -27,6 +27,10 @@ StepOutcome outcome_of(StepReport report, WeightedVector vector) {
   return outcome;
 }
 
+// On a full grid, the groups of a later round have equal inputs. With a few bits a value, their own
+// residuals would make their results differ by as much as the step moves the model.
+bool sets_residuals_aside(const Reviewer* reviewer) { return reviewer && reviewer->codec(); }
+
 }  // namespace
 
 Averager::Averager(Network& network, Directory& directory, AveragerOptions options)
@@ -46,6 +50,7 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
       [this](const RoundId& round, const PeerId& member) { all_reduce_.declined(round, member); });
   surveyor_.when_lost([this](const PeerId& peer, LinkEnd end) { note_lost(peer, end); });
   surveyor_.when_changed([this] { move_to_coming_shape(); });
+  if (keeps_groups_) all_reduce_.expect_overlap();
   // A grid that follows its peers began for as many as were expected, about.
   patience_.expect_holes(options.largest_group > 0);
 }
@@ -57,28 +62,41 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
   WeightedVector vector = prepare(request, travel);
   StepReport report{clock_, {}, Duration{0}};
   std::vector<Values> kept;
-  for (std::uint32_t i = 0; i < choice_.rounds(); ++i) {
-    const RoundTime time{clock_, i};
+  const Time began = step_began_;
+  for (std::uint32_t i = 0, rounds = choice_.rounds(); i < rounds; ++i) {
+    const RoundTime time{report.step, i};
     auto round_report = co_await round(time, vector);
     report.rounds.push_back(std::move(round_report));
-    if (sets_residuals_aside()) travel.debts[request.fragment].set_aside(vector);
+    if (sets_residuals_aside(reviewer)) travel.debts[request.fragment].set_aside(vector);
     if (request.keep_each_round) kept.push_back(vector.values);
   }
-  const Time schedule_ends = step_began_ + patience_.until_end_of(choice_.rounds() - 1);
-  const bool hold = request.unhurried && choice_.saw_hole() && anybody_there();
-  if (hold) co_await matchmaking_.await_newer_step(clock_, schedule_ends);
-  co_await sit_out_an_outage();
-  end_step();
-  report.duration = network_.loop().now() - step_began_;
+  if (clock_ == report.step) co_await conclude_step(request.unhurried);
+  leave();
+  report.duration = network_.loop().now() - began;
   if (travel.codec != Codec::fp32) travel.debts[request.fragment].take_back(vector);
   StepOutcome outcome = outcome_of(std::move(report), std::move(vector));
   outcome.values_after_round = std::move(kept);
   co_return outcome;
 }
 
-// On a full grid, the groups of a later round have equal inputs. With a few bits a value, their own
-// residuals would make their results differ by as much as the step moves the model.
-bool Averager::sets_residuals_aside() const { return reviewer_ && reviewer_->codec(); }
+Task<> Averager::conclude_step(bool is_unhurried) {
+  gate_.close();
+  const Time schedule_ends = step_began_ + patience_.until_end_of(choice_.rounds() - 1);
+  const bool hold = is_unhurried && choice_.saw_hole() && anybody_there();
+  if (hold) co_await matchmaking_.await_newer_step(clock_, schedule_ends);
+  co_await sit_out_an_outage();
+  end_step();
+}
+
+void Averager::enter() {
+  gate_.enter();
+  matchmaking_.set_busy(keeps_groups_);
+}
+
+void Averager::leave() {
+  gate_.leave();
+  if (!gate_.is_busy()) matchmaking_.set_busy(false);
+}
 
 // Whoever is cut off averages no faster than it did with the others: it is to be where they are
 // when it is back, and neither to carry the run's clock away nor to end the run alone. Peers that
@@ -122,7 +140,9 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
 }
 
 void Averager::begin_step(const StepRequest& request) {
-  MOSHPIT_ASSERT(!under_way_);
+  MOSHPIT_ASSERT(gate_.is_open());
+  if (under_way_) end_step();
+  enter();
   if (request.unhurried) patience_.works_for(Duration{0});  // nobody trains between such steps
   under_way_ = true;
   waited_ = Duration{0};
@@ -162,14 +182,17 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   key_ = claims_.key();
   std::string key = key_.text();
   move_on(time, group);
-  if (reviewer_) reviewer_->group_formed(group ? &*group : nullptr, choice_.grid(), vector);
+  Reviewer* const reviewer = reviewer_;  // the next step may replace both
+  const Grid grid = choice_.grid();
+  if (reviewer) reviewer->group_formed(group ? &*group : nullptr, grid, vector);
+  if (reviewer && !reviewer->needs_group_again() && can_overlap()) gate_.admit_next();
   auto report = co_await reduce(std::move(group), vector);
   report.time = time;
-  report.grid = choice_.grid();
+  report.grid = grid;
   report.group = std::move(key);
   report.matching = matching;
   review_group(report);
-  if (reviewer_) reviewer_->round_ended(report);
+  if (reviewer) reviewer->round_ended(report);
   if (observer_) observer_->round_ended(report, vector);
   co_return report;
 }
@@ -200,7 +223,9 @@ Task<RoundReport> Averager::average_state_in(Group group, WeightedVector& state)
   group.id = RoundId{Hasher().add(as_bytes("state")).add(group.id.bytes).digest()};
   all_reduce_.use(states_.codec);
   const RoundLimits limits = all_reduce_.limits(group, state.values.size());
+  enter();
   auto report = co_await all_reduce_.reduce(std::move(group), state, limits);
+  leave();
   co_return report;
 }
 
@@ -264,6 +289,7 @@ Search Averager::search_for(RoundTime time) {
   search.group_size = key_grid().side();
   search.everybody = choice_.everybody();
   search.keeps_group = keeps_group();
+  search.awaits_busy = keeps_groups_;
   search.oldest_digit = claims_.key().oldest_digit();
   search.guests_expected = patience_.expects_guests();
   search.content = content_;
@@ -379,7 +405,10 @@ void Averager::note_group(RoundTime time, const std::optional<Group>& group) {
   if (group) encounters_.met(network_.loop().now(), *group);
   if (time.round > 0) return;
   if (group) {
-    patience_.saw_first_round(group->spread, network_.usual_round_trip());
+    // A grid that waits for busy peers would measure its own waiting.
+    const bool has_waited = keeps_groups_ && !keeps_group();
+    patience_.saw_first_round(has_waited ? Duration{0} : group->spread,
+                              network_.usual_round_trip());
   } else {
     patience_.saw_nobody(network_.usual_round_trip());
   }

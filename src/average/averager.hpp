@@ -1,6 +1,7 @@
 // Averager: this peer's averaging steps. A step is d rounds; a round is: stand under the grid key,
 // find a group, take the digit for the next key, average (the paper's algorithm 1). The grid is
-// chosen for each step (grid_choice.hpp). One thread: the loop's. One step at a time.
+// chosen for each step (grid_choice.hpp). One thread: the loop's. One step at a time, except that in
+// a kept group the next one may begin during the all-reduce (step_gate.hpp).
 //
 // The next key is known as soon as a group stands, so a peer stands under it while it still
 // averages: when the next round begins, everybody knows whom to expect.
@@ -25,6 +26,7 @@
 #include "average/patience.hpp"
 #include "average/presence.hpp"
 #include "average/reviewer.hpp"
+#include "average/step_gate.hpp"
 #include "average/surveyor.hpp"
 #include "directory/directory.hpp"
 #include "loop/event.hpp"
@@ -59,7 +61,8 @@ struct AveragerOptions {
   // WeightedVector::tensor_starts of the changes, by fragment.
   std::vector<std::vector<std::size_t>> change_tensor_starts = {};
   // A run of one group renews it without matchmaking while nobody comes or goes, and keeps the
-  // order of its members. All peers of the run must agree on this.
+  // order of its members. On a grid, groups wait for peers that are still in an earlier round.
+  // All peers of the run must agree on this.
   bool keeps_groups = false;
 };
 
@@ -78,6 +81,12 @@ class Averager {
   // Whether it is held at this moment: nobody contests it any more.
   bool is_placed() const { return claims_.is_settled(); }
 
+  // Until step() may be called.
+  Task<> await_turn() { return gate_.until_open(); }
+  // Whether the next step could run beside another one, as far as is known.
+  bool can_overlap() {
+    return keeps_group() && choice_.rounds() == 1 && matchmaking_.kept().is_intact();
+  }
   // That it will be if it begins now.
   std::uint64_t coming_step(std::uint64_t at_least) const {
     return std::max({clock_ + 1, matchmaking_.newest_step_seen(), at_least});
@@ -165,7 +174,9 @@ class Averager {
   WeightedVector prepare(StepRequest& request, Travel& travel);
   void take_standpoint(std::uint32_t rounds);
   void end_step();
-  bool sets_residuals_aside() const;
+  void enter();
+  void leave();
+  Task<> conclude_step(bool is_unhurried);
   void move_to_coming_shape();
   void claim_on_coming_shape();
   void claim(std::optional<std::uint64_t> place);
@@ -216,13 +227,14 @@ class Averager {
   std::uint64_t content_ = 0;     // StepRequest::content, as long as it holds
   Patience patience_;
   RoundObserver* observer_ = nullptr;
-  Reviewer* reviewer_ = nullptr;  // of the step under way
+  Reviewer* reviewer_ = nullptr;  // of the latest step
   std::uint64_t clock_ = 0;
   Time step_began_{};
   Time last_round_began_{};  // its group stood, or was given up
   Duration waited_{0};       // for the groups of this step
   Time host_until_{};        // waits so long for somebody who accepts connections
-  bool under_way_ = false;
+  bool under_way_ = false;   // the latest step
+  StepGate gate_{network_.loop()};
   Encounters encounters_;
   bool apart_in_vain_ = false;          // in the last round (Search::apart), it found no group
   std::unique_ptr<Presence> presence_;  // while this peer looks for its group

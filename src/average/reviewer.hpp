@@ -22,6 +22,8 @@ class Reviewer {
   virtual void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) = 0;
   // The lossy codec that this group has agreed on, in place of the run's lossy one.
   virtual std::optional<Codec> codec() const { return std::nullopt; }
+  // Whether this group will also average a state, before any other step.
+  virtual bool needs_group_again() const = 0;
   virtual void round_ended(const RoundReport& report) = 0;
 };
 

@@ -47,8 +47,7 @@ Codec codec_for(const Costs& costs) {
 PeriodBound bound_of_resources(const Costs& costs) {
   const PeriodBound machines = bound_of_machines(costs);
   if (!costs.has_company) return {machines.seconds, CadenceLimit::alone};
-  const double sending = costs.sending * bits_per_value(codec_for(costs));
-  return tighter(machines, {sending / share_of_link, CadenceLimit::bandwidth});
+  return tighter(machines, {seconds(period_of_link(costs)), CadenceLimit::bandwidth});
 }
 
 }  // namespace
@@ -77,6 +76,10 @@ Cadence cadence_for(const Costs& costs) {
   cadence.period = from_seconds(bound.seconds);
   cadence.limit = bound.limit;
   return cadence;
+}
+
+Duration period_of_link(const Costs& costs) {
+  return from_seconds(costs.sending * bits_per_value(codec_for(costs)) / share_of_link);
 }
 
 Duration shortest_period(const Costs& costs) {

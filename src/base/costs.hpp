@@ -28,4 +28,7 @@ Cadence cadence_for(const Costs& costs);
 // passes by itself.
 Duration shortest_period(const Costs& costs);
 
+// The part of that which the link alone needs, with its headroom.
+Duration period_of_link(const Costs& costs);
+
 }  // namespace moshpit

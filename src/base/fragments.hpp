@@ -33,6 +33,11 @@ inline bool is_streamed(const RunPlan& plan) {
   return plan.fragments > 1 || plan.mode == TrainingMode::automatic;
 }
 
+// In auto mode, one fragment is sent while the last results of the previous one travel.
+inline std::uint32_t steps_at_once(const RunPlan& plan) {
+  return plan.mode == TrainingMode::automatic && plan.fragments > 1 ? 2 : 1;
+}
+
 // One of plan.fragments nearly equal ranges of so many values.
 inline Range share_of(const RunPlan& plan, std::uint64_t length, std::uint64_t fragment) {
   return {length * fragment / plan.fragments, length * (fragment + 1) / plan.fragments};

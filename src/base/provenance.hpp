@@ -58,15 +58,17 @@ struct Provenance {
   // These change from round to round within a step.
   double weight = 0;
   bool is_mean = false;       // an earlier round has replaced the contribution
-  bool brings_state = false;  // it can give its state to members whose replicas differ
+  bool brings_state = false;  // it offers its state to members whose replicas differ
   bool saw_apart = false;     // it has seen such members in this step, or heard of them
   std::optional<Tempo> tempo{};
 };
 
 struct Submission {
   Provenance provenance;
-  Values state;      // only beside a change: at a check, or if replicas were seen to differ
-  Values buffers{};  // only at a check
+  // Beside a change: at a check, or if replicas were seen to differ. In auto mode it is always
+  // there, because it is no copy, and it lacks the buffers.
+  Values state;
+  Values buffers{};  // only at a check, and in auto mode
 };
 
 struct TrainingWarning {
@@ -87,6 +89,7 @@ struct Review {
   std::vector<TrainingWarning> warnings;
   Duration round_trip{0};      // this peer's usual one
   double bandwidth_limit = 0;  // this peer's, in bytes a second; 0: none
+  bool can_overlap = false;    // the next steps may each begin before the previous one has ended
 };
 
 }  // namespace moshpit

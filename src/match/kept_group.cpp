@@ -146,7 +146,6 @@ void KeptGroup::keep(std::optional<Group> group) {
   group_ = std::move(group);
   dissolve();
   if (!group_) return;
-  phase_ = Phase::averaging;
   // Two outbound-only peers have no link.
   const auto is_outbound_only = [](const Contact& member) { return !member.is_host(); };
   is_intact_ = std::ranges::count_if(group_->members, is_outbound_only) < 2;
@@ -156,8 +155,7 @@ void KeptGroup::keep(std::optional<Group> group) {
 }
 
 void KeptGroup::round_ended(const RoundReport& report) {
-  if (!group_) return;
-  phase_ = Phase::settled;
+  if (!group_ || report.time < time_) return;  // the newer round finds out who is there
   if (report.view.count() < group_->size() || !report.lost.empty()) dissolve();
   for (const LostPeer& lost : report.lost) {
     if (!has_spoken(lost.peer)) speakers_.erase(lost.peer);

@@ -45,8 +45,6 @@ class KeptGroup {
   // Whether the next round will try to renew the group, as far as is known.
   bool is_intact() const { return is_intact_; }
   bool is_waiting() const { return phase_ == Phase::waiting; }
-  // From keep() with a group until round_ended().
-  bool is_averaging() const { return phase_ == Phase::averaging; }
   // Until keep(). It can still appear after give_up().
   const std::optional<Group>& renewed() const { return renewed_; }
   // Whom ordinary matchmaking should wait for: the peers that are known to be averaging.
@@ -57,7 +55,7 @@ class KeptGroup {
   Messages take_messages() { return std::exchange(messages_, {}); }
 
  private:
-  enum class Phase : std::uint8_t { waiting, searching, averaging, settled };
+  enum class Phase : std::uint8_t { waiting, searching, settled };
   struct Speaker {
     std::map<RoundTime, Renewal> said;
     std::uint64_t heard_in = 0;  // a value of rounds_

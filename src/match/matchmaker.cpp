@@ -122,6 +122,7 @@ void Matchmaker::await_who_comes(Time now, const PeerId& peer, const MatchAnswer
   const Time comes = now + answer.remaining;
   candidate->late = comes > began_ + search_.longest;
   if (candidate->late) return;
+  if (search_.awaits_busy) hail_again_ = std::min(hail_again_, now + answer.remaining / 4);
   lead_until_ = std::max(lead_until_, comes + leader_margin);
   give_up_ = std::max(give_up_, lead_until_ + overtime);
 }
@@ -222,6 +223,7 @@ void Matchmaker::hurry(Time now) {
 void Matchmaker::tick(Time now) {
   if (over_) return;
   grace_over_ = now >= grace_until_;
+  if (now >= hail_again_) forget_hails();
   if (tie_ && now >= tie_->until) give_up(now);
   if (should_start(now)) return start();
   if (now >= lead_until_ && !followers_.empty()) return withdraw();
@@ -235,7 +237,7 @@ void Matchmaker::tick(Time now) {
 Time Matchmaker::next_deadline() const {
   if (follows()) return std::min(tie_->until, tie_->check_at);
   if (tie_ && followers_.empty()) return give_up_;
-  const Time end = tie_ ? lead_until_ : patience_ends();
+  const Time end = tie_ ? lead_until_ : std::min(patience_ends(), hail_again_);
   return grace_over_ ? end : std::min(end, grace_until_);
 }
 
@@ -302,6 +304,11 @@ void Matchmaker::hail_the_others() {
   }
 }
 
+void Matchmaker::forget_hails() {
+  hail_again_ = Time::max();
+  for (auto& [id, candidate] : candidates_.all()) candidate.hailed = false;
+}
+
 // Whoever waits for this peer goes to its leader, or on among themselves if there is none.
 void Matchmaker::disband(const std::optional<Contact>& leader) {
   for (const auto& [id, follower] : followers_) {
@@ -335,7 +342,7 @@ void Matchmaker::lose_tie(Time now, Standing standing) {
   const bool followed = tie_->followed;
   tie_.reset();
   if (!followed) return;
-  for (auto& [id, candidate] : candidates_.all()) candidate.hailed = false;
+  forget_hails();
   extend_patience(now);
 }
 

@@ -164,6 +164,7 @@ class Matchmaker {
 
   void ask(Candidate& candidate);
   void hail_the_others();
+  void forget_hails();
   void await_who_comes(Time now, const PeerId& peer, const MatchAnswer& answer);
   void follow(Time now, Duration remaining);
   void disband(const std::optional<Contact>& leader);
@@ -184,6 +185,7 @@ class Matchmaker {
   Time grace_until_;
   Time lead_until_;
   Time give_up_;
+  Time hail_again_ = Time::max();  // those that were busy
 
   Candidates candidates_;
   std::map<PeerId, Follower> followers_;  // nobody while this peer follows another one

@@ -16,9 +16,10 @@ using namespace std::chrono_literals;
 // A machine that trains on all its cores may not run for a while. Whoever is given up for that
 // costs everybody a group.
 constexpr Duration least_patience = 300ms;
-// A member of a kept group that is still in the previous all-reduce asks to be awaited for so long:
-// enough to notice a silent owner and take over its chunks.
+// A busy peer asks to be awaited for so long, and is asked again before that time is over.
 constexpr Duration round_may_last = 3s;
+// Enough for a large fragment's state on a slow link.
+constexpr Duration longest_wait_for_busy = 60s;
 
 }  // namespace
 
@@ -67,13 +68,19 @@ void Matchmaking::begin(const Search& search, Scope& scope) {
   MOSHPIT_ASSERT(!scope_);
   scope_ = &scope;
   Search own = search;
-  if (own.keeps_group) own.longest = std::max(own.longest, 2 * round_may_last);
+  if (own.awaits_busy) own.longest = std::max(own.longest, longest_wait_for_busy);
   maker_.emplace(network_.self(), run_, std::move(own), now(), network_.loop().random().fork());
   for (const auto& asker : early_.take(now(), search.key)) {
     maker_->early_candidate(asker.peer, asker.since);
   }
   if (search.keeps_group) follow_kept();
-  if (search.time.step < newest_step_seen()) maker_->hurry(now());
+  if (is_outdated(search)) maker_->hurry(now());
+}
+
+// Groups of the next step wait for busy peers, so only a later one is a reason to hurry.
+bool Matchmaking::is_outdated(const Search& search) const {
+  const bool is_awaited = search.awaits_busy && !search.keeps_group;
+  return search.time.step + (is_awaited ? 1 : 0) < newest_step_seen();
 }
 
 void Matchmaking::end() {
@@ -238,7 +245,7 @@ void Matchmaking::advance_clock(std::uint64_t step) {
   if (!clock_.advance(step)) return;
   clock_moved_.set();
   for (const Contact& other : whom_to_tell(network_)) tell(other.id, StepBegun{step});
-  if (!searching() || maker_->search().time.step >= step) return;
+  if (!searching() || !is_outdated(maker_->search())) return;
   maker_->hurry(now());
   changed_.set();
 }
@@ -299,7 +306,7 @@ MatchAnswer Matchmaking::answer_for_another_key(const Contact& from,
   if (!past) early_.remember(now(), question.key, from);
   // To a later round of the same step it comes as soon as it can.
   if (question.time.step > latest.step) answer.remaining = std::max(comes_ - now(), Duration{0});
-  if (!past && kept_.is_averaging()) answer.remaining = std::max(answer.remaining, round_may_last);
+  if (!past && is_busy_) answer.remaining = std::max(answer.remaining, round_may_last);
   return answer;
 }
 

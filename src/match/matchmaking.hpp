@@ -71,6 +71,9 @@ class Matchmaking final : public Service {
   // This peer comes to whatever step the others are at by then.
   void comes_at(Time time) { comes_ = time; }
 
+  // While it is busy, this peer asks those that search for a later round to wait for it.
+  void set_busy(bool is_busy) { is_busy_ = is_busy; }
+
   // Until some peer has mentioned a step newer than this one; earlier if the deadline comes.
   Task<> await_newer_step(std::uint64_t step, Time deadline);
 
@@ -100,6 +103,7 @@ class Matchmaking final : public Service {
     return searching() && maker_->search().key == key;
   }
 
+  bool is_outdated(const Search& search) const;
   void follow_kept();
   void carry_out_all();
   void carry_out(const MatchAction& action);
@@ -128,6 +132,7 @@ class Matchmaking final : public Service {
   KeptGroup kept_{run_};
   EarlyQuestions early_;
   Time comes_{};
+  bool is_busy_ = false;
   RunClock clock_;
   std::function<void(const RoundId&, const PeerId&)> declined_;
   Event changed_;

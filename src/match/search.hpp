@@ -49,6 +49,8 @@ struct Search {
   std::size_t everybody = 0;
   // The group is to be kept (kept_group.hpp). Its members are ordered by id instead of at random.
   bool keeps_group = false;
+  // A peer that is still in an earlier round is awaited for as long as it keeps saying so.
+  bool awaits_busy = false;
 };
 
 }  // namespace moshpit

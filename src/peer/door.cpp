@@ -7,6 +7,7 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "base/fragments.hpp"
 #include "base/spill_file.hpp"
 #include "moshpit/typed_path.hpp"
 #include "net/own_host.hpp"
@@ -210,6 +211,7 @@ void Peer::Door::leave() {
     tasks_->spawn(deliver(std::move(reply), participant_->leave(until)));
   });
   parted.get();
+  step_bell_.ring();  // the steps under way are cancelled
 }
 
 void Peer::Door::member(bool started_the_run) {
@@ -242,7 +244,8 @@ StepHandle Peer::Door::average(StepRequest request) {
   if (has_left()) {
     return StepPromise::refused(Error(ErrorCode::cancelled, "This peer has left the run."));
   }
-  if (averages_.exchange(true)) {
+  if (++steps_under_way_ > (request.submission ? steps_at_once(plan_) : 1)) {
+    --steps_under_way_;
     return StepPromise::refused(
         Error(ErrorCode::invalid_argument,
               "An averaging step is already in progress: wait for its result first."));
@@ -263,8 +266,9 @@ StepHandle Peer::Door::average(StepRequest request) {
 Task<> Peer::Door::run_step(StepRequest request, StepPromise promise) {
   if (has_left_) co_return;
   auto outcome = co_await participant_->average(std::move(request));
-  averages_ = false;
+  --steps_under_way_;
   promise.settle(std::move(outcome));
+  step_bell_.ring();
 }
 
 // One address of each peer, this one first; then its others, as those of a second network.

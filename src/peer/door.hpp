@@ -153,7 +153,7 @@ class Peer::Door {
   NoticeBoard notices_;
   Bell step_bell_;
   std::atomic<std::uint64_t> newest_step_{0};
-  std::atomic<bool> averages_{false};  // a step is under way
+  std::atomic<std::uint32_t> steps_under_way_{0};
   std::atomic<bool> has_left_{false};
   std::mutex leaving_;  // whoever asks for it too waits until it is done
   // These live on the loop's thread and are destroyed there, the last first.

@@ -169,6 +169,7 @@ Task<StepOutcome> Participant::average(StepRequest request) {
   if (!next) co_await await_next_step(outcome.report.step);
   const std::uint64_t newest = averager_->newest_step();
   const bool is_called = !next && is_last(newest);
+  if (averager_->steps_begun() > outcome.report.step) co_return outcome;  // beside this one
   if (newest <= outcome.report.step || is_called) co_return outcome;
   again.values = std::move(outcome.values);
   auto with_the_others = co_await average_once(std::move(again));
@@ -204,6 +205,7 @@ Task<> Participant::keep_up() {
 }
 
 Task<StepOutcome> Participant::average_once(StepRequest request) {
+  co_await averager_->await_turn();
   if (request.rounds == 0) request.rounds = plan_->rounds;
   request.step = averager_->coming_step(request.step);
   if (averaged_at(*plan_, request.step) != request.what ||
@@ -238,6 +240,7 @@ Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
     admission.state_averaged(report, std::move(state.values));
   }
   Review review = admission.review();
+  review.can_overlap = averager_->can_overlap();
   review.round_trip = network_.usual_round_trip();
   review.bandwidth_limit = network_.line_limit();
   outcome.review = std::make_shared<const Review>(std::move(review));

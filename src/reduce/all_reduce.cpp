@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/codec_traits.hpp"
 #include "base/shared_draft.hpp"
 #include "codec/codec.hpp"
 #include "moshpit/peer.hpp"
@@ -36,12 +37,11 @@ std::optional<double> slow_line(const Network& network) {
 
 }  // namespace
 
-// Makes a round the one that hears, for as long as the coroutine lives that runs it.
+// Makes a round hear its frames, for as long as the coroutine lives that runs it.
 class AllReduce::Running {
  public:
   Running(AllReduce& all_reduce, Round& round) : all_reduce_(all_reduce), id_(round.id()) {
-    MOSHPIT_ASSERT(all_reduce_.current_ == nullptr);
-    all_reduce_.current_ = &round;
+    all_reduce_.running_[id_] = &round;
   }
   Running(const Running&) = delete;
   Running& operator=(const Running&) = delete;
@@ -49,7 +49,7 @@ class AllReduce::Running {
     auto& finished = all_reduce_.finished_;
     finished.push_back(id_);
     if (finished.size() > remembered_rounds) finished.pop_front();
-    all_reduce_.current_ = nullptr;
+    all_reduce_.running_.erase(id_);
   }
 
  private:
@@ -80,6 +80,7 @@ RoundLimits AllReduce::limits(const Group& group, std::size_t elements) const {
   const auto shares = shares_of(group);
   measured.claimed = seconds_a_byte(group, shares);
   measured.largest_share = std::ranges::max(shares);
+  measured.compression = bits_per_value(Codec::fp32) / bits_per_value(codec_);
   measured.bulk_weight = network_.bulk_weight();
   for (const Contact& member : group.members) {
     if (member.id == network_.id()) continue;
@@ -138,6 +139,7 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
 // round as much room. Plain values are memory for that one.
 void AllReduce::let_go_before(const Group& group) {
   std::erase_if(finished_rounds_, [&](const auto& round) {
+    if (overlaps_ && round->id() == latest_finished_) return false;
     return !round->reducer().has_results_in_place() && round->has_no_members_besides(group);
   });
 }
@@ -190,6 +192,11 @@ Task<> AllReduce::let_go(RoundId id, Time deadline) {
   if (id == latest_finished_) spare_ = {};
 }
 
+Round* AllReduce::running_round(const RoundId& id) const {
+  const auto found = running_.find(id);
+  return found == running_.end() ? nullptr : found->second;
+}
+
 Round* AllReduce::finished_round(const RoundId& id) const {
   const auto found =
       std::ranges::find_if(finished_rounds_, [&](const auto& round) { return round->id() == id; });
@@ -206,14 +213,12 @@ void AllReduce::replay_early(Round& round) {
   early_declined_.clear();
 }
 
-// A frame that is no chunk at all is shown to the current round, which names its sender.
+// A frame that is no chunk at all is shown to a running round, which names its sender.
 void AllReduce::hear(const PeerId& from, Bytes message) {
   const auto round = round_of(message);
-  const bool running = current_ != nullptr;
-  if (running && (!round || *round == current_->id())) {
-    return current_->hear(from, std::move(message));
-  }
+  if (!round && !running_.empty()) return running_.begin()->second->hear(from, std::move(message));
   if (!round) return;
+  if (Round* running = running_round(*round)) return running->hear(from, std::move(message));
   if (Round* finished = finished_round(*round)) {
     finished->hear(from, std::move(message));
     return let_go_of_confirmed();
@@ -246,7 +251,7 @@ Task<> AllReduce::forget_early() {
 }
 
 void AllReduce::declined(const RoundId& round, const PeerId& member) {
-  if (current_ != nullptr && current_->id() == round) return current_->declined(member);
+  if (Round* running = running_round(round)) return running->declined(member);
   early_declined_.emplace_back(round, member);
   if (early_declined_.size() > group_size_limit) early_declined_.pop_front();
 }
@@ -260,7 +265,7 @@ Task<Bytes> AllReduce::answer(Contact, Bytes) {
 // A link that was given up is dialled again: the other side did not know of this round yet.
 void AllReduce::disconnected(const PeerId& peer, LinkEnd end) {
   if (end == LinkEnd::given_up) return;
-  if (current_ != nullptr) current_->disconnected(peer, end);
+  for (const auto& [id, round] : running_) round->disconnected(peer, end);
   for (const auto& round : finished_rounds_) round->disconnected(peer, end);
 }
 

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -36,19 +37,22 @@ class AllReduce final : public Service {
   AllReduce(Network& network, double weight_limit, Codec codec = Codec::fp32);
   ~AllReduce() override;
 
-  // Of the rounds from now on: what the members of a group agree on. Not while one runs.
+  // Of the rounds from now on: what the members of a group agree on.
   void use(Codec codec) { codec_ = codec; }
 
   // Treats short vectors like long ones, for the simulator: rounds have a send window of so many
   // chunks, and are confirmed. Requires: every member does the same.
   void use_window(std::size_t chunks) { window_ = chunks; }
 
+  // Members may then be in one round while they begin the next.
+  void expect_overlap() { overlaps_ = true; }
+
   // The limits for a group and a vector of this size: from measured round trips and rates.
   RoundLimits limits(const Group& group, std::size_t elements) const;
 
   // Runs the round and assigns the result to the averaged chunks of `vector`; the others keep their
-  // values and weights. Always returns within limits.round. `vector` must outlive the task. One
-  // round at a time.
+  // values and weights. Always returns within limits.round. `vector` must outlive the task. A
+  // round may begin while the previous one is still running.
   Task<RoundReport> reduce(Group group, WeightedVector& vector, RoundLimits limits);
 
   // The member told that it takes no part in the round: nothing will come from it.
@@ -81,19 +85,21 @@ class AllReduce final : public Service {
   bool has_surplus() const;
   void let_go_of_surplus();
   void let_go_of_confirmed();
+  Round* running_round(const RoundId& id) const;
   Round* finished_round(const RoundId& id) const;
   void decline(const PeerId& to, ByteView message);
 
   Network& network_;
   double weight_limit_;
   Codec codec_;
+  bool overlaps_ = false;
   Goodput goodput_;
   MeasuredBandwidth bandwidth_;
   EarlyFrames early_;
   Event early_came_;
   std::deque<std::pair<RoundId, PeerId>> early_declined_;  // the latest, of rounds to come
   std::deque<RoundId> finished_;
-  Round* current_ = nullptr;
+  std::map<RoundId, Round*> running_;
   // Until they answer no more: others may need what they hold.
   std::deque<std::unique_ptr<Round>> finished_rounds_;
   RoundId latest_finished_;

@@ -53,7 +53,7 @@ RoundLimits round_limits(const RoundMeasurements& measured) {
   const double most_moved = std::max(moved, 1 + (others - 1) * measured.largest_share);
   const Duration transfer =
       from_seconds(vector_bytes * std::max(moved * pace, most_moved / measured.goodput));
-  const Duration lap = from_seconds(others * chunk_bytes * pace);
+  const Duration lap = from_seconds(others * chunk_bytes / measured.compression * pace);
   RoundLimits limits{};
   // A packet lost twice comes again after 3 R + 600 ms, or sooner where the first loss was probed
   // for (RFC 8985). Two patiences are 4 R + 500 ms. A machine that trains on all its cores seldom

@@ -33,13 +33,14 @@ struct RoundMeasurements {
   double largest_share = 0;  // of the vector, that one member owns
   double bulk_weight = 1;    // bytes that one of the vector stands for (Transport)
   Duration round_trip{0};    // the longest to any member that was measured
+  double compression = 1;    // how many times smaller the codec makes a chunk
 };
 
 // turn     = 8 ms + round_trip / 2: the time in which a call reaches the others
 // pace     = 1 / goodput, or that of a slower line as its owner claims, at most 16 times as long
 // transfer = 2 (n-1)/n * 4 elements * pace: what each member sends, and receives, in a butterfly;
 //            (1 + (n-2) w) * 4 elements / goodput if that is longer, w: the largest share
-// lap      = (n-1) chunks * pace: a member that serves its links in turn is back at one of them
+// lap      = (n-1) encoded chunks * pace: a member that serves its links in turn is back at one
 // silence  = 2 patience + 4 laps: one lost packet, or two in a row where the system probes for the
 //            first, or where a round trip takes 100 ms
 // closing  = 2 silence + transfer

@@ -68,7 +68,7 @@ void AutoTraining::replace_model() {
 // Handing a fragment over late keeps it fresh, but another peer may begin its step a little early.
 // One that has missed its turn is handed over at once, so that it cannot miss them all.
 FragmentSet AutoTraining::fragments_due(Time now) const {
-  const Duration step = meter_.averaging_step();
+  const Duration step = between_steps();
   const Time horizon = now + meter_.local_step() * 9 / 8 + period() / (4 * plan_.fragments);
   Time start = training_.is_under_way() ? turns_[latest_fragment_].began + step : now;
   FragmentSet due;
@@ -88,6 +88,26 @@ Duration AutoTraining::period() const {
   return agreed_ ? shortest_period(agreed_->costs) : Duration{0};
 }
 
+// From the beginning of one step to that of the next, if that is due.
+Duration AutoTraining::between_steps() const {
+  const Duration step = meter_.averaging_step();
+  if (!can_overlap_ || !agreed_) return step;
+  return std::clamp(period_of_link(agreed_->costs) / plan_.fragments, step / 2, step);
+}
+
+// Near the end, the step under way may turn out to be the last one, and nobody would come.
+bool AutoTraining::may_begin(const Run& run) const {
+  if (under_way_.empty()) return !is_over(run);
+  if (under_way_.size() >= steps_at_once(plan_) || !can_overlap_) return false;
+  const std::uint64_t next = training_.latest_step() + 1;
+  if (fragment_at(plan_, next) == under_way_.front() || (plan_.steps > 0 && next >= plan_.steps))
+    return false;
+  if (run.newest_step >= next) return run.newest_step == next;
+  const auto margin = static_cast<std::uint64_t>(cadence().value_or(Cadence()).period_in_steps());
+  return !is_hurried_ && between_steps() < meter_.averaging_step() &&
+         !is_last(training_.position() + margin + 1);
+}
+
 Time AutoTraining::earliest_turn(std::uint32_t fragment) const {
   const Turn& turn = turns_[fragment];
   const bool is_overdue = local_steps_ - turn.local_steps >= plan_.overlap;
@@ -105,15 +125,16 @@ bool AutoTraining::must_wait(const Run& run) const {
 
 // The plan has one step for each fragment and optimizer step. More would end the run early.
 std::optional<Time> AutoTraining::due_at(const Run& run) const {
-  if (training_.is_under_way() || is_over(run)) return std::nullopt;
-  const std::uint64_t begun = training_.steps_begun();
+  if (!may_begin(run)) return std::nullopt;
+  const std::uint64_t begun = training_.latest_step();
   if (run.newest_step > begun || is_hurried_) return run.now;
   const std::uint32_t next = fragment_at(plan_, begun + 1);
   const bool has_steps_left = begun / plan_.fragments < training_.position();
   const bool has_reason =
       shadow_.steps_handed_over(next) >= (agreed_ ? 1 : first_steps) || shadow_.is_held(next);
   if (!has_steps_left || !has_reason) return std::nullopt;
-  return std::max(earliest_turn(next), grid_is_free_);
+  if (under_way_.empty()) return earliest_turn(next);
+  return std::max(earliest_turn(next), turns_[latest_fragment_].began + between_steps());
 }
 
 // A batch counts gradually, over the time that the next one takes. So a peer has about the same
@@ -135,13 +156,14 @@ LocalWork AutoTraining::take_work(std::uint32_t fragment, Time now) {
 }
 
 StepRequest AutoTraining::begin(const Run& run) {
-  const std::uint64_t number = std::max(training_.steps_begun() + 1, run.newest_step);
+  const std::uint64_t number = std::max(training_.latest_step() + 1, run.newest_step);
   latest_fragment_ = fragment_at(plan_, number);
   is_hurried_ = false;
   training_.add_work(latest_fragment_, take_work(latest_fragment_, run.now));
   StepRequest request = training_.begin(run);
   shadow_.follow_discard();
-  latest_weight_ = request.weight;
+  turns_[latest_fragment_].weight = request.weight;
+  under_way_.push_back(latest_fragment_);
   Submission submission = *request.submission;
   submission.provenance.tempo =
       Tempo{meter_.costs(), cadence().value_or(Cadence()).codec, training_.position()};
@@ -150,23 +172,24 @@ StepRequest AutoTraining::begin(const Run& run) {
 }
 
 void AutoTraining::settle(StepOutcome outcome, Duration computing) {
+  const std::uint32_t fragment = under_way_.front();
+  under_way_.pop_front();
+  const Turn& turn = turns_[fragment];
+  can_overlap_ = outcome.review && outcome.review->can_overlap;
   if (!outcome.report.rounds.empty()) {
     const Review& review = *outcome.review;
     steps_since_average_ = 0;
     // An outdated anchor would take the model back until the next period brings the state.
-    shadow_.hold(latest_fragment_, review.is_behind && !review.is_ahead);
+    shadow_.hold(fragment, review.is_behind && !review.is_ahead);
     if (review.provenance.tempo) {
       agreed_ = review.provenance.tempo;
       training_.reach(agreed_->position);
       meter_.step_ended(outcome, computing);
-      if (outcome.report.rounds.size() > 1) {
-        grid_is_free_ = turns_[latest_fragment_].began + cadence()->period / plan_.fragments;
-      }
     }
     if (!replaced_nothing(outcome) || !review.state.empty()) {
-      const bool has_own_work = turns_[latest_fragment_].had_work && contains_all_of_mine(outcome);
-      const bool is_shared = has_own_work && review.samples > latest_weight_;
-      shadow_.expect_average(latest_fragment_, is_shared ? 1 - latest_weight_ / review.samples : 0);
+      const bool has_own_work = turn.had_work && contains_all_of_mine(outcome);
+      const bool is_shared = has_own_work && review.samples > turn.weight;
+      shadow_.expect_average(fragment, is_shared ? 1 - turn.weight / review.samples : 0);
     }
   }
   training_.settle(std::move(outcome));

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <vector>
 
@@ -55,7 +56,7 @@ class AutoTraining {
   // When the next step is to begin. Nothing if only a batch or another peer can make it due.
   std::optional<Time> due_at(const Run& run) const;
   StepRequest begin(const Run& run);
-  // `computing`: as for CostMeter::step_ended().
+  // Of the oldest step under way. `computing`: as for CostMeter::step_ended().
   void settle(StepOutcome outcome, Duration computing);
 
   // --- either side ---
@@ -73,10 +74,13 @@ class AutoTraining {
     std::uint64_t local_steps = 0;  // of this peer until then
     double samples = 0;             // likewise: samples_until()
     bool had_work = false;
+    double weight = 0;
   };
 
   bool is_last(std::uint64_t position) const;
   Duration period() const;
+  Duration between_steps() const;
+  bool may_begin(const Run& run) const;
   Time earliest_turn(std::uint32_t fragment) const;
   FragmentSet fragments_due(Time now) const;
   double samples_until(Time now) const;
@@ -89,7 +93,8 @@ class AutoTraining {
   std::vector<Turn> turns_;
   std::optional<Tempo> agreed_;  // in the latest step
   std::uint32_t latest_fragment_;
-  double latest_weight_ = 0;
+  std::deque<std::uint32_t> under_way_;  // the fragments, oldest first
+  bool can_overlap_ = false;
   std::uint64_t position_before_batch_ = 0;
   std::uint64_t local_steps_ = 0;
   std::uint64_t local_steps_given_ = 0;
@@ -97,8 +102,6 @@ class AutoTraining {
   double samples_ = 0;       // of all batches
   double latest_batch_ = 0;  // samples
   Time latest_batch_ended_{};
-  // Until then other groups may be in the latest step, which a new one would cut short.
-  Time grid_is_free_{};
   bool is_hurried_ = false;
 };
 

@@ -83,13 +83,15 @@ class BackgroundWork final : public TrainerWork {
   std::optional<StepReport> take_oldest_report();
 
   void average_until_stopped();
-  void average_once(const Training::Run& run);
+  void begin_step(const Training::Run& run);
+  void settle_step();
 
   TrainedModel model_;  // with callbacks that know nothing of the mutex
   std::mutex mutex_;
   std::condition_variable settled_;
   std::optional<AutoTraining> auto_;
   std::optional<TrainingPeer> link_;
+  std::deque<StepHandle> steps_;  // under way, oldest first
   std::deque<StepReport> reports_;
   CadenceNews cadence_news_;
   std::vector<std::string> news_;
@@ -97,7 +99,8 @@ class BackgroundWork final : public TrainerWork {
   Duration fetching_{0};  // in the current exchange
   Duration storing_{0};
   Duration latest_storing_{0};
-  Duration settling_{0};  // of the latest step
+  Duration beginning_{0};  // of the latest step
+  Duration settling_{0};
   bool has_started_ = false;
   bool stops_ = false;
   pid_t process_ = getpid();
@@ -184,8 +187,8 @@ void BackgroundWork::wait_while_needed(Lock& lock) {
 }
 
 void BackgroundWork::wait_for_current_step(Lock& lock) {
-  const std::uint64_t ended = steps_ended_;
-  settled_.wait(lock, [&] { return !auto_->training().is_under_way() || steps_ended_ > ended; });
+  const std::uint64_t begun = steps_ended_ + steps_.size();
+  settled_.wait(lock, [&] { return steps_ended_ >= begun; });
 }
 
 std::optional<StepReport> BackgroundWork::within_batch() {
@@ -256,25 +259,29 @@ std::optional<StepReport> BackgroundWork::take_oldest_report() {
 
 void BackgroundWork::average_until_stopped() {
   const Lock lock(mutex_);
-  while (!stops_) {
-    const Training::Run run = link_->run();
-    const std::optional<Time> due = has_started_ ? auto_->due_at(run) : std::nullopt;
-    const bool is_due = due && *due <= run.now;
-    if (is_due) average_once(run);
+  while (true) {
+    while (!steps_.empty() && steps_.front().ready()) settle_step();
     settled_.notify_all();
-    if (is_due) continue;
+    if (stops_ && steps_.empty()) return;
+    const Training::Run run = link_->run();
+    const std::optional<Time> due = has_started_ && !stops_ ? auto_->due_at(run) : std::nullopt;
+    if (due && *due <= run.now) {
+      begin_step(run);
+      continue;
+    }
     const Released released(mutex_);
     peer().step_bell().wait_for(due ? std::min(*due - run.now, longest_sleep) : longest_sleep);
   }
 }
 
-void BackgroundWork::average_once(const Training::Run& run) {
-  StepRequest request = auto_->begin(run);
-  const Duration beginning = RealLoop::since_boot() - run.now;
-  Result<StepOutcome> outcome = [&] {
-    const Released released(mutex_);
-    return peer().average(std::move(request)).wait();
-  }();
+void BackgroundWork::begin_step(const Training::Run& run) {
+  steps_.push_back(peer().average(auto_->begin(run)));
+  beginning_ = RealLoop::since_boot() - run.now;
+}
+
+void BackgroundWork::settle_step() {
+  Result<StepOutcome> outcome = steps_.front().wait();
+  steps_.pop_front();
   ++steps_ended_;
   if (!outcome) {
     if (!peer().has_left()) {
@@ -283,11 +290,11 @@ void BackgroundWork::average_once(const Training::Run& run) {
       peer().leave();
     }
     stops_ = true;
-    return auto_->training().abandon();
+    return auto_->settle({}, {});
   }
   const Time arrived = RealLoop::now();
   StepReport report = outcome->report;
-  auto_->settle(*std::move(outcome), beginning + settling_);
+  auto_->settle(*std::move(outcome), beginning_ + settling_);
   link_->step_settled(report);
   settling_ = RealLoop::now() - arrived;
   if (report.rounds.empty() || !auto_->cadence()) return;

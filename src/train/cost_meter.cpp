@@ -7,6 +7,15 @@
 #include "base/provenance.hpp"
 
 namespace moshpit {
+namespace {
+
+// A round ends half a round trip after its last result is sent, and no sooner than a whole one
+// after its last contribution. Some of the time counts in any case, because 0 would mean unknown.
+double sending_time(double round, double round_trip) {
+  return std::max(std::min(round - round_trip / 2, 2 * (round - round_trip)), round / 100);
+}
+
+}  // namespace
 
 void CostMeter::local_step_ended(Time now) {
   if (latest_local_step_) local_steps_.add(seconds(now - *latest_local_step_));
@@ -28,9 +37,7 @@ void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
   double bytes = 0;
   for (const RoundReport& round : outcome.report.rounds) {
     if (round.outcome != RoundOutcome::averaged) continue;
-    // Some of the time counts as sending in any case, because 0 would mean unknown.
-    sending +=
-        std::max(seconds(round.reducing) - round_trips_.least(), seconds(round.reducing) / 100);
+    sending += sending_time(seconds(round.reducing), round_trips_.least());
     bytes += static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
     computing += round.phases.codec + round.phases.sum;
   }
@@ -41,7 +48,7 @@ void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
   const double whole = seconds(outcome.report.duration) + between_steps;
   const double bits = bits_per_value(review.provenance.tempo->codec);
   steps_.add(whole);
-  latency_.add(fragments_ * std::max(0.0, whole - sending));
+  latency_.add(fragments_ * std::max(0.0, whole / (review.can_overlap ? 2 : 1) - sending));
   sending_.add(fragments_ * sending / bits);
   bytes_.add(fragments_ * bytes / bits);
 }

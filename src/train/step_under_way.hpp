@@ -26,6 +26,8 @@ struct StepUnderWay {
   bool others_began = false;  // they began it before this peer
   bool repeats = false;       // it is given what all members held after the step before
   LocalWork work{};
+  bool was_discarded = false;  // that work, since the step began
+  Values given{};
   Values buffers{};  // that a check was given
 
   // Nobody else was met, so what this peer gave is the mean. That does not hold for a change that

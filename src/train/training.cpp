@@ -107,7 +107,7 @@ Fragment& Training::fragment_of(const StepUnderWay& step) {
 // 1 when the local steps before the next averaging step are complete.
 double Training::part_of_period(const Run& run) const {
   if (plan_.period_time == Duration{0}) {
-    const std::uint64_t next = (under_way_ ? under_way_->number : steps_begun_) + 1;
+    const std::uint64_t next = latest_step() + 1;
     const std::uint64_t due = share_of(plan_, plan_.period, fragment_at(plan_, next)).size();
     return static_cast<double>(steps_since_) / static_cast<double>(due);
   }
@@ -116,7 +116,7 @@ double Training::part_of_period(const Run& run) const {
 }
 
 bool Training::is_due(const Run& run) const {
-  if (under_way_ || is_over(run)) return false;
+  if (is_under_way() || is_over(run)) return false;
   if (run.newest_step > steps_begun_) return true;
   if (has_replicas() && averaged_at(plan_, steps_begun_ + 1) == Averaged::state) return true;
   // Right after a step, the others' samples are only a guess from their speed.
@@ -137,7 +137,7 @@ double Training::progress(const Run& run) const {
   const double all = work_until(plan_.steps - 1);
   double done = work_until(steps_begun_);
   if (makes_local_steps()) {
-    const std::uint64_t begun = under_way_ ? under_way_->number : steps_begun_;
+    const std::uint64_t begun = latest_step();
     const double next = std::max(1.0, work_until(begun + 1) - work_until(begun));
     done = std::max(work_until(begun) + next * std::min(1.0, part_of_period(run)),
                     work_until(run.newest_step));
@@ -147,7 +147,7 @@ double Training::progress(const Run& run) const {
 
 bool Training::is_over(const Run& run) const {
   const std::uint64_t last = plan_.steps;
-  return last > 0 && !under_way_ && std::max(steps_begun_ + 1, run.newest_step) >= last;
+  return last > 0 && !is_under_way() && std::max(steps_begun_ + 1, run.newest_step) >= last;
 }
 
 std::uint64_t Training::last_closing_step() const {
@@ -183,13 +183,13 @@ std::optional<StepRequest> Training::begin_closing(Run run) {
 }
 
 StepRequest Training::begin(const Run& run) {
-  MOSHPIT_ASSERT(!under_way_);
+  MOSHPIT_ASSERT(under_way_.size() < steps_at_once(plan_));
   StepUnderWay step;
-  step.number = std::max(steps_begun_ + 1, run.newest_step);
+  step.number = std::max(latest_step() + 1, run.newest_step);
   step.what = averaged_at(plan_, step.number);
   step.takes_work = step.what == Averaged::change || !has_replicas();
   // To the run's last step all are called before anybody begins it.
-  step.others_began = run.newest_step > steps_begun_ && step.number != plan_.steps;
+  step.others_began = run.newest_step > latest_step() && step.number != plan_.steps;
   Fragment& fragment = fragment_of(step);
   step.repeats = std::exchange(fragment.all_agreed, false) && step.what == Averaged::state;
   Submission submission = submit(step);
@@ -197,14 +197,14 @@ StepRequest Training::begin(const Run& run) {
     step.work = std::exchange(fragment.waiting, {});
     fresh_samples_ = 0;
   }
-  under_way_ = step;
+  under_way_.push_back(step);
   began_ = run.now;
   local_steps_given_ = local_steps_;
   batches_since_ = steps_since_ = 0;
-  snapshot_ = contribution(step);
+  const Values& given = under_way_.back().given = contribution(step);
   const bool compares = step.what == Averaged::state && is_check(plan_, step.number);
   return {.what = step.what,
-          .values = snapshot_,
+          .values = given,
           .weight = weight_of(step),
           .step = step.number,
           .content = compares ? checksum_of_replica(fragment) : 0,
@@ -216,15 +216,20 @@ Submission Training::submit(StepUnderWay& step) {
   Fragment& fragment = fragment_of(step);
   Submission submission{step.repeats ? fragment.lineage.provenance({}, {}) : inspect(step), {}};
   const bool checks = submission.provenance.is_check = is_check(plan_, step.number);
-  if (checks) {
-    const std::span<const float> buffers = fragment.model.statistics;
-    submission.buffers = step.buffers = std::vector<float>(buffers.begin(), buffers.end());
-  }
-  if (step.what == Averaged::change && (checks || fragment.lineage.is_state_needed())) {
+  const std::span<const float> buffers = fragment.model.statistics;
+  const bool is_auto = plan_.mode == TrainingMode::automatic && step.what == Averaged::change;
+  if (checks || is_auto) submission.buffers = std::vector<float>(buffers.begin(), buffers.end());
+  if (checks) step.buffers = submission.buffers;
+  const bool is_needed =
+      step.what == Averaged::change && (checks || fragment.lineage.is_state_needed());
+  if (is_auto) {
+    submission.state = std::get<OuterSteps>(fragment.mode).outer().anchor();
+  } else if (is_needed) {
     Values state = Values::written(length_of(plan_, Averaged::state, fragment.index), {},
                                    [&](std::span<float> out) { write_state(fragment, out); });
     if (all_finite(state)) submission.state = std::move(state);
   }
+  submission.provenance.brings_state = is_needed && !submission.state.empty();
   return submission;
 }
 

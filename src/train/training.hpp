@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <span>
 #include <string>
@@ -56,11 +57,15 @@ class Training {
 
   // Whether an averaging step is to begin. Never while one is under way.
   bool is_due(const Run& run) const;
-  // Requires: no step is under way.
+  // Requires: no step of the same fragment is under way. Steps are settled in their order.
   StepRequest begin(const Run& run);
-  bool is_under_way() const { return under_way_.has_value(); }
+  bool is_under_way() const { return !under_way_.empty(); }
+  // The latest step that this peer has begun. steps_begun() counts only the settled ones.
+  std::uint64_t latest_step() const {
+    return is_under_way() ? std::max(steps_begun_, under_way_.back().number) : steps_begun_;
+  }
   // Whether no batch may be added before the step under way is settled.
-  bool must_wait() const { return under_way_ && batches_since_ >= plan_.overlap; }
+  bool must_wait() const { return is_under_way() && batches_since_ >= plan_.overlap; }
   // Whether steps may begin and be settled between two parts of a batch, whose gradients are being
   // added up. Not where the gradients themselves are averaged, nor where nobody works beside a
   // step.
@@ -156,6 +161,7 @@ class Training {
   StateParts<std::span<const float>> sound_state_of(Fragment& fragment);
   void fill_offer(Fragment& fragment);
 
+  StepUnderWay end_oldest_step();
   void apply(const StepUnderWay& step, StepOutcome& outcome);
   void count_lacking(const StepUnderWay& step, std::uint64_t before, bool is_common);
   void keep_settled(const StepUnderWay& step, StepOutcome& outcome);
@@ -171,8 +177,8 @@ class Training {
   std::vector<Fragment> fragments_;
   Buffers buffers_;
   Warnings warnings_;
-  std::optional<StepUnderWay> under_way_;
-  Values snapshot_;  // what the latest step was given
+  std::deque<StepUnderWay> under_way_;
+  Values snapshot_;  // what the latest step that has ended was given
   std::optional<Values> settled_;
   std::uint64_t steps_begun_;
   std::uint64_t position_ = 0;

@@ -22,13 +22,19 @@ Values overwritten(const Values& values, std::size_t first, const Values& part) 
 
 }  // namespace
 
+StepUnderWay Training::end_oldest_step() {
+  StepUnderWay step = std::move(under_way_.front());
+  under_way_.pop_front();
+  snapshot_ = std::move(step.given);
+  return step;
+}
+
 // The step is over also if the caller's optimizer throws.
 void Training::settle(StepOutcome outcome) {
-  MOSHPIT_ASSERT(under_way_);
+  MOSHPIT_ASSERT(is_under_way());
   if (outcome.report.rounds.empty()) return abandon();
   MOSHPIT_ASSERT(outcome.review);
-  const StepUnderWay step = *under_way_;
-  under_way_.reset();
+  const StepUnderWay step = end_oldest_step();
   Fragment& fragment = fragment_of(step);
   std::visit([](auto& mode) { mode.end_step(); }, fragment.mode);
   const std::uint64_t before = std::exchange(steps_begun_, outcome.report.step);
@@ -108,7 +114,8 @@ void Training::apply(const StepUnderWay& step, StepOutcome& outcome) {
   Lineage& lineage = fragment.lineage;
   const Review& review = *outcome.review;
   // The work of a newcomer began from nowhere.
-  const bool keeps_work = !review.is_outlier && lineage.standing() != Standing::newcomer;
+  const bool keeps_work =
+      !review.is_outlier && !step.was_discarded && lineage.standing() != Standing::newcomer;
   const bool is_lone = keeps_work && step.is_lone(outcome.report);
   // If all members held the same, these are the values that were given, in their place.
   fragment.all_agreed = step.what == Averaged::state && !is_check(plan_, step.number) &&
@@ -118,8 +125,8 @@ void Training::apply(const StepUnderWay& step, StepOutcome& outcome) {
                         is_lone,    step.work.samples > 0,
                         keeps_work, fragment.all_agreed && review.state.empty()};
   if (!keeps_work) {
-    dropped_ += review.is_outlier ? 1 : 0;
-    discard_work();
+    dropped_ += review.is_outlier && !step.was_discarded ? 1 : 0;
+    if (!step.was_discarded) discard_work();
   } else if (step.is_in_vain(outcome)) {
     ++fragment.steps_in_vain;
     put_back(step);
@@ -193,8 +200,9 @@ void Training::take_buffers(const StepUnderWay& step, const Review& review, bool
 
 void Training::abandon() {
   for (Fragment& one : fragments_) std::visit([](auto& mode) { mode.end_step(); }, one.mode);
-  if (under_way_ && under_way_->takes_work) put_back(*under_way_);
-  under_way_.reset();
+  if (!is_under_way()) return;
+  const StepUnderWay step = end_oldest_step();
+  if (step.takes_work && !step.was_discarded) put_back(step);
 }
 
 void Training::put_back(const StepUnderWay& step) {
@@ -215,6 +223,7 @@ void Training::discard_work() {
     fragment.steps_in_vain = 0;
     fragment.all_agreed = false;
   }
+  for (StepUnderWay& step : under_way_) step.was_discarded = true;
   std::ranges::fill(model_.own_memory, 0.0F);
   model_.store(model_.own_memory);
   fresh_samples_ = 0;

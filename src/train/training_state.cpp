@@ -45,8 +45,8 @@ bool Training::has_final_state() const {
 
 LocalWork Training::work_in_no_average(const Fragment& fragment) const {
   LocalWork work = fragment.waiting;
-  if (under_way_ && fragment_at(plan_, under_way_->number) == fragment.index) {
-    work += under_way_->work;
+  for (const StepUnderWay& step : under_way_) {
+    if (fragment_at(plan_, step.number) == fragment.index) work += step.work;
   }
   return work;
 }
@@ -141,7 +141,7 @@ bool Training::has_sound_work() {
 PartialPeriod Training::partial_period() {
   if (!makes_local_steps()) return {};
   PartialPeriod period;
-  period.steps = under_way_ && under_way_->takes_work ? plan_.period : steps_since_;
+  period.steps = is_under_way() && under_way_.front().takes_work ? plan_.period : steps_since_;
   if (!has_replicas()) return period;
   if (!has_sound_work()) return {};
   for (const Fragment& fragment : fragments_) {
@@ -179,7 +179,7 @@ void Training::take_up(const RunState& downloaded) {
 
 void Training::load_state(std::span<const float> state, std::uint64_t step, Standing standing,
                           double work) {
-  MOSHPIT_ASSERT(!under_way_ && state.size() == plan_.elements);
+  MOSHPIT_ASSERT(!is_under_way() && state.size() == plan_.elements);
   model_.fetch(model_.statistics);  // as a whole, because the model may interpret them
   steps_begun_ = std::max(steps_begun_, step);
   for (Fragment& fragment : fragments_) {
