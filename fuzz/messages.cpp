@@ -121,7 +121,7 @@ Parsers message_parsers() {
       family("match answer", decode_match_answer,
              MatchAnswer{MatchReply::redirect, second, contact, {peer}, 3}),
       family("match note", decode_match_note, Assembled{{}, 7, group}, Withdrawal{{}, 1},
-             Redirection{{}, 1, contact}, Declined{}, StepBegun{3},
+             Redirection{{}, 1, contact}, Declined{}, StepBegun{3}, RoundLate{{3, 1}, second},
              Renewal{Renewal::Kind::terms, {3, 1}, {}, {{9, 5, note}}}),
       family("reduce note", of_own_round, reduce(TakeStock{3}), reduce(Promise{3, held}),
              reduce(Install{1, {{0, held}}}), reduce(LeftOut{}), reduce(Alive{}),

@@ -304,8 +304,14 @@ RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields)
     model = model.attr("_for_new_run")(mode, has_fragments);
   }
   RunPlan plan = plan_for(PythonModel(std::move(model)).trained(), mode);
-  if (!fields.contains("grid")) plan.largest_group = usual_largest_group;
+  const bool adapts = !fields.contains("grid");
+  plan.largest_group = adapts ? std::max(plan.largest_group, usual_largest_group) : 0;
   plan = with_plan_fields(std::move(plan), fields);
+  const bool is_valid_group =
+      plan.largest_group >= 2 && plan.largest_group <= following_group_limit;
+  if (adapts && mode == TrainingMode::automatic && is_valid_group) {
+    plan.grid = Grid::fitting(std::clamp(plan.members_to_begin, 2U, 1U << 15U), plan.largest_group);
+  }
   if (!fields.contains("overlap")) plan.overlap = usual_overlap(plan);
   return plan;
 }

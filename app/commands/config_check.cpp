@@ -98,7 +98,7 @@ std::optional<Error> problem_with_new_plan(const RunOptions& options) {
   plan.grid = *grid;
   plan.elements = std::uint64_t{1} << 24;
   plan.changes = plan.mode == TrainingMode::moshpit_sgd ? 0 : plan.elements / 2;
-  if (options.grid.empty()) plan.largest_group = options.group;
+  plan.largest_group = largest_group(options);
   if (auto problem = problem_with(plan)) return problem;
   return check_place(plan, options.participation.peer);
 }
@@ -141,7 +141,7 @@ Result<RunSettings> settings_to_meet(const RunOptions& options, const Invite& in
   const RunPlan& saved = loaded->checkpoint.plan;
   RunPlan plan = with_options(saved, own.plan);
   plan.grid = *first_grid(options);
-  plan.largest_group = options.grid.empty() ? options.group : 0;
+  plan.largest_group = largest_group(options);
   if (const auto same = plan_to_continue(saved, plan, folder); !same) return same.error();
   return settings_to_continue(saved, own);
 }

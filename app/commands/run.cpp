@@ -250,17 +250,24 @@ int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string
   return 0;
 }
 
+std::uint32_t largest_group(const RunOptions& options) {
+  constexpr std::uint32_t usual = 16;
+  if (!options.grid.empty()) return 0;
+  const RunPlan preset = plan_for({}, options.participation.plan.mode);
+  return options.group.value_or(std::max(usual, preset.largest_group));
+}
+
 Result<Grid> first_grid(const RunOptions& options) {
   if (!options.grid.empty()) return Grid::parse(options.grid);
   const std::uint32_t awaited = options.wait_for > 0 ? options.wait_for : usual_company;
-  return Grid::fitting(options.expect.value_or(awaited), options.group);
+  return Grid::fitting(options.expect.value_or(awaited), largest_group(options));
 }
 
 RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& learner) {
   const PlanOptions& chosen = options.participation.plan;
   RunPlan plan = with_options(plan_for(learner.trained(chosen.mode), chosen.mode), chosen);
   plan.grid = grid;
-  if (options.grid.empty()) plan.largest_group = options.group;
+  plan.largest_group = largest_group(options);
   plan.model = learner.name();
   plan.settings = to_text(options.participation.settings);
   plan.steps = steps_for(plan, options.steps);
@@ -282,8 +289,8 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
       .add_option(
           "--group", options.group,
           "Most peers that average together in one round. With more peers, the run uses several "
-          "groups and rounds. A group may be twice as large if most peers are behind NAT")
-      ->capture_default_str()
+          "groups and rounds. A group may be twice as large if most peers are behind NAT (default: "
+          "16, or 64 in auto mode)")
       ->check(CLI::Range(2u, following_group_limit))
       ->excludes(grid);
   command

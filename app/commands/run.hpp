@@ -15,7 +15,7 @@ struct RunOptions {
   std::string grid;
   std::optional<std::uint32_t> expect;
   std::uint32_t wait_for = 0;  // members, before the first step
-  std::uint32_t group = 16;
+  std::optional<std::uint32_t> group;
   std::uint64_t steps = 4000;
   std::string resume;
   std::string file;  // that settings were read from (layers.hpp)
@@ -28,6 +28,8 @@ Result<std::optional<Invite>> invite_to_run_with(const RunOptions& options);
 
 // On which the run begins.
 Result<Grid> first_grid(const RunOptions& options);
+// RunPlan::largest_group.
+std::uint32_t largest_group(const RunOptions& options);
 
 // Of a run that trains anew.
 RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& learner);

@@ -96,6 +96,9 @@ class Sentence {
   std::string operator()(const Declined& declined) const {
     return "I take no part in round " + declined.round.brief();
   }
+  std::string operator()(const RoundLate& late) const {
+    return fmt::format("a group of step {}, round {} is late", late.time.step, late.time.round);
+  }
   std::string operator()(const Renewal& renewal) const {
     constexpr const char* deeds[] = {"renews the group", "has renewed the group",
                                      "searches for a group", "keeps another group"};

@@ -57,6 +57,7 @@ void make_auto(TrialPlan& plan, std::uint64_t seed) {
   RunPlan run = plan_for(ProbeModel(Random(seed)).trained(), TrainingMode::automatic);
   run.model = plan.run.model;
   run.largest_group = plan.run.largest_group;
+  run.grid = Grid::fitting(plan.peers, run.largest_group);  // as min_peers chooses it
   run.layout = ProbeModel::layout;
   run.steps = steps_for(run, steps_of_a_trial * TrialPlan::period);
   plan.run = run;

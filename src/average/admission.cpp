@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "base/codec_traits.hpp"
@@ -10,6 +11,10 @@
 
 namespace moshpit {
 namespace {
+
+// In steps. The groups of a grid round equal means differently now and then, which is not worth the
+// bytes of a whole state.
+constexpr double harmless_drift = 0.5;
 
 // A member that says nothing readable, as one that calls Peer::average() itself, is no measure for
 // the others.
@@ -63,8 +68,10 @@ TrainingWarning settings_warning(const std::string& peer, const std::string& the
 
 }  // namespace
 
-Admission::Admission(const StepRequest& request, double outlier_factor)
-    : submission_(*request.submission), rules_{request.what, outlier_factor} {
+Admission::Admission(const StepRequest& request, double outlier_factor, double weight_limit)
+    : submission_(*request.submission),
+      rules_{request.what, outlier_factor},
+      weight_limit_(weight_limit) {
   review_.provenance = submission_.provenance;
   review_.provenance.weight = request.weight;
 }
@@ -81,6 +88,7 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   for (double& weight : vector.weights) weight *= verdict.factor;
   own.weight *= verdict.factor;
   own.tempo = common_tempo(members_);
+  if (own.tempo) share_weight_by_digit(group, vector);
   own.step_work = verdict_.step_work;
   for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
     own.gauges[gauge].usual = usual_after(members_, verdict_, self_, gauge, rules_.outlier_factor);
@@ -95,6 +103,20 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   if (rules_.what == Averaged::change) compare_replicas(group);
   if (group != nullptr && !group_for_state_) share_buffers(*group);
   note_warnings(group);
+}
+
+// Each group of the next round must get the same weight from this one, however many of its members
+// go there.
+void Admission::share_weight_by_digit(const Group* group, WeightedVector& vector) {
+  const double factor = members_per_digit_ / with_own_digit_;
+  for (double& weight : vector.weights) weight = std::min(weight * factor, weight_limit_);
+  if (rounds_ < rules_.grid_dimensions)
+    contributors_ = std::max(1.0, contributors_ / members_per_digit_);
+  members_per_digit_ = with_own_digit_ = 1;
+  if (group == nullptr || rules_.grid_dimensions == 1) return;
+  const std::set<std::uint32_t> distinct(group->digits.begin(), group->digits.end());
+  members_per_digit_ = static_cast<double>(group->size()) / static_cast<double>(distinct.size());
+  with_own_digit_ = static_cast<double>(std::ranges::count(group->digits, group->digits[self_]));
 }
 
 std::optional<Codec> Admission::codec() const {
@@ -126,7 +148,8 @@ bool Admission::is_repair_due(bool all_agree) const {
   const auto is_equal = [this](const Provenance& one) { return one.sketch == members_[0].sketch; };
   const bool are_equal = all_agree && std::ranges::all_of(members_, is_equal);
   if (!own.tempo || rules_.grid_dimensions == 1) return is_common_check() ? !are_equal : !all_agree;
-  return own.brings_state && (!is_common_check() || !are_equal || own.saw_apart);
+  return own.brings_state &&
+         (!is_common_check() || own.saw_apart || verdict_.drift > harmless_drift);
 }
 
 bool Admission::is_common_check() const {

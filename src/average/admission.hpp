@@ -18,7 +18,8 @@ namespace moshpit {
 class Admission final : public Reviewer {
  public:
   // Requires: the request has a submission.
-  Admission(const StepRequest& request, double outlier_factor);
+  Admission(const StepRequest& request, double outlier_factor,
+            double weight_limit = largest_weight_limit);
 
   Bytes note() const override;
   void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;
@@ -37,6 +38,7 @@ class Admission final : public Reviewer {
 
  private:
   void note_warnings(const Group* group);
+  void share_weight_by_digit(const Group* group, WeightedVector& vector);
   void compare_replicas(const Group* group);
   bool is_repair_due(bool all_agree) const;
   bool is_common_check() const;
@@ -48,6 +50,9 @@ class Admission final : public Reviewer {
   VerdictRules rules_;
   Review review_;            // its provenance is that of the vector as it is now
   double contributors_ = 1;  // about so many peers are in the vector
+  double weight_limit_;
+  double members_per_digit_ = 1;  // in the previous group
+  double with_own_digit_ = 1;
   std::uint32_t rounds_ = 0;
   // Of the latest round.
   std::vector<Provenance> members_;

@@ -50,7 +50,11 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
       [this](const RoundId& round, const PeerId& member) { all_reduce_.declined(round, member); });
   surveyor_.when_lost([this](const PeerId& peer, LinkEnd end) { note_lost(peer, end); });
   surveyor_.when_changed([this] { move_to_coming_shape(); });
-  if (keeps_groups_) all_reduce_.expect_overlap();
+  if (keeps_groups_) {
+    all_reduce_.expect_overlap();
+    surveyor_.notice_holes();
+    choice_.close_holes();
+  }
   // A grid that follows its peers began for as many as were expected, about.
   patience_.expect_holes(options.largest_group > 0);
 }
@@ -286,7 +290,8 @@ Search Averager::search_for(RoundTime time) {
   Search search;
   search.key = presence_->key();
   search.time = time;
-  search.group_size = key_grid().side();
+  search.group_size = choice_.group_size();
+  search.digits = choice_.fewer_digits(choice_.shape());
   search.everybody = choice_.everybody();
   search.keeps_group = keeps_group();
   search.awaits_busy = keeps_groups_;
@@ -365,6 +370,8 @@ void Averager::move_on(RoundTime time, const std::optional<Group>& group) {
   presence_.reset();
   key_ = group ? key_.advanced(group->digits[group->self])
                : key_.stayed_alone(network_.loop().random());
+  if (const std::uint32_t digits = choice_.fewer_digits(choice_.shape()))
+    key_ = key_.folded(digits);
   if (time.round + 1 < choice_.rounds()) {
     stand(RoundTime{time.step, time.round + 1}, key_);
   } else {
@@ -396,7 +403,7 @@ bool Averager::guests_are_there(RoundTime time) const {
     came_from_elsewhere = came_from_elsewhere || kind == ClaimKind::newcomer;
   }
   const bool left_another_key = time.round > 0 && came_from_elsewhere;
-  return !all_accept && (left_another_key || peers > key_grid().side());
+  return !all_accept && (left_another_key || peers > choice_.group_size());
 }
 
 void Averager::note_group(RoundTime time, const std::optional<Group>& group) {

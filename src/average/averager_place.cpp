@@ -82,7 +82,7 @@ Duration Averager::patience_for_hosts(RoundTime time) const {
 
 // Where groups have guests, those who are too many in a cell would be too many in any.
 std::uint32_t Averager::room() const {
-  const std::uint32_t side = key_grid().side();
+  const std::uint32_t side = choice_.group_size();
   return patience_.expects_guests() ? most_in_group(side) : side;
 }
 

@@ -105,8 +105,10 @@ void compare_states(std::span<const Provenance> members, const VerdictRules& rul
     MemberVerdict& one = verdict.members[i];
     one.missed = steps_behind(member.work, best->work, verdict.step_work);
     if (!has_sound_state(member, one, rules.what)) continue;
-    const bool agrees = !member.sketch || !best->sketch ||
-                        distance_between(*member.sketch, *best->sketch) <= tolerance;
+    const double apart =
+        member.sketch && best->sketch ? distance_between(*member.sketch, *best->sketch) : 0;
+    if (movement > 0) verdict.drift = std::max(verdict.drift, apart / movement);
+    const bool agrees = apart <= tolerance;
     one.is_in_line = agrees && one.missed == 0;
     one.gives_state = one.is_in_line || member.work >= best->work;
   }
@@ -147,6 +149,9 @@ GroupVerdict verdict_on(std::span<const Provenance> members, const VerdictRules&
   verdict.members.resize(members.size());
   for (const Provenance& member : members) {
     verdict.step_work = std::max(verdict.step_work, member.step_work);
+  }
+  if (verdict.step_work == 0) {
+    for (const Provenance& member : members) verdict.step_work += member.weight;
   }
   if (rules.outlier_factor > 0) find_outliers(members, rules.outlier_factor, verdict);
   compare_states(members, rules, verdict);

@@ -34,6 +34,7 @@ struct GroupVerdict {
   std::vector<MemberVerdict> members;
   double best_work = 0;
   double step_work = 0;
+  double drift = 0;  // the largest distance from the best replica, in recent steps
 };
 
 struct VerdictRules {

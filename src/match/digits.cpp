@@ -18,11 +18,24 @@ std::vector<std::uint32_t> all_digits(std::uint32_t side, Random& random) {
 
 // Which digit the j-th gets. The offsets are others in every round, or those who go the same way
 // would do so for ever.
-std::vector<std::uint32_t> digits_by_rule(const Search& search) {
+std::vector<std::uint32_t> digits_by_rule(const Search& search, std::uint32_t side) {
   Random of_step(search.time.step);
   Random of_round(of_step.next() + search.time.round);
-  std::vector<std::uint32_t> digits = all_digits(search.group_size, of_round);
-  for (std::uint32_t& digit : digits) digit = (search.oldest_digit + digit) % search.group_size;
+  std::vector<std::uint32_t> digits = all_digits(side, of_round);
+  for (std::uint32_t& digit : digits) digit = (search.oldest_digit + digit) % side;
+  return digits;
+}
+
+// The digits in turn, first to the hosts.
+std::vector<std::uint32_t> shared_digits(const Search& search,
+                                         const std::vector<Contact>& members) {
+  const std::vector<std::uint32_t> by_rule = digits_by_rule(search, search.digits);
+  std::size_t next_host = 0;
+  auto next_other = static_cast<std::size_t>(std::ranges::count_if(members, &Contact::is_host));
+  std::vector<std::uint32_t> digits;
+  for (const Contact& member : members) {
+    digits.push_back(by_rule[(member.is_host() ? next_host++ : next_other++) % by_rule.size()]);
+  }
   return digits;
 }
 
@@ -30,9 +43,10 @@ std::vector<std::uint32_t> digits_by_rule(const Search& search) {
 
 std::vector<std::uint32_t> draw_digits(const Search& search, const std::vector<Contact>& members,
                                        Random& random) {
+  if (search.digits > 0) return shared_digits(search, members);
   const auto accepts = [](const Contact& member) { return member.is_host(); };
   const auto ruled = std::ranges::count_if(members, accepts);
-  const std::vector<std::uint32_t> by_rule = digits_by_rule(search);
+  const std::vector<std::uint32_t> by_rule = digits_by_rule(search, search.group_size);
   MOSHPIT_ASSERT(ruled <= std::ssize(by_rule));
   std::vector<std::uint32_t> drawn(by_rule.begin() + ruled, by_rule.end());
   random.shuffle(std::span(drawn));

@@ -184,7 +184,9 @@ void Matchmaker::redirected(Time now, const PeerId& by, const Redirection& redir
 // count on it there, and whomever it asks or follows now can still be told.
 bool Matchmaker::joins(const PeerId& leader, const Assembled& assembled) {
   if (assembled_ && assembled_->group.id == assembled.group.id) return true;  // told twice
-  const auto in_range = [&](std::uint32_t digit) { return digit < search_.group_size; };
+  const auto in_range = [&](std::uint32_t digit) {
+    return digit < (search_.digits > 0 ? search_.digits : search_.group_size);
+  };
   const std::vector<std::uint32_t>& digits = assembled.group.digits;
   const bool fits = assembled.key == search_.key && assembled.group.time == search_.time &&
                     digits.size() <= most_in_group(search_.group_size) &&
@@ -218,6 +220,21 @@ void Matchmaker::hurry(Time now) {
   search_.longest = Duration{0};
   lead_until_ = std::min(lead_until_, now + search_.courtesy);
   give_up_ = std::min(give_up_, lead_until_ + second_patience);
+}
+
+void Matchmaker::hold(Time until) {
+  until = std::min(until, began_ + search_.longest);
+  if (until <= grace_until_) return;
+  grace_until_ = until;
+  grace_over_ = false;
+  lead_until_ = std::max(lead_until_, until + leader_margin);
+  give_up_ = std::max(give_up_, lead_until_ + overtime);
+}
+
+bool Matchmaker::misses_somebody() const {
+  return !follows() && std::ranges::any_of(candidates_.all(), [this](const auto& entry) {
+    return is_missing(entry.second);
+  });
 }
 
 void Matchmaker::tick(Time now) {

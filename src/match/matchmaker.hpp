@@ -110,6 +110,10 @@ class Matchmaker {
 
   // Nobody else will come: what has come is enough from now on.
   void hurry(Time now);
+  // Unknown peers may come until then.
+  void hold(Time until);
+  // Whether this peer follows nobody, and waits for one that is known to come.
+  bool misses_somebody() const;
 
   void tick(Time now);
   Time next_deadline() const;

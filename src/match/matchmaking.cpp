@@ -18,6 +18,8 @@ using namespace std::chrono_literals;
 constexpr Duration least_patience = 300ms;
 // A busy peer asks to be awaited for so long, and is asked again before that time is over.
 constexpr Duration round_may_last = 3s;
+// A few turns of a scheduler.
+constexpr Duration least_delay = 30ms;
 // Enough for a large fragment's state on a slow link.
 constexpr Duration longest_wait_for_busy = 60s;
 
@@ -74,6 +76,10 @@ void Matchmaking::begin(const Search& search, Scope& scope) {
     maker_->early_candidate(asker.peer, asker.since);
   }
   if (search.keeps_group) follow_kept();
+  if (search.awaits_busy && !search.keeps_group) {
+    maker_->hold(late_.hold_for(search.time));
+    conversations_.spawn(report_delays());
+  }
   if (is_outdated(search)) maker_->hurry(now());
 }
 
@@ -135,6 +141,30 @@ void Matchmaking::expect_guests(Time until) {
 std::string Matchmaking::explain() const {
   if (kept_.is_waiting()) return "waiting for the members of the previous group";
   return maker_ ? maker_->explain(now()) : "not looking for a group";
+}
+
+// --- late rounds ---
+
+// Each report covers the time until the next one has spread, or this peer's next key has.
+Task<> Matchmaking::report_delays() {
+  const Duration spreading = least_delay + 2 * network_.usual_round_trip();
+  co_await network_.loop().sleep_for(spreading);
+  for (Duration wait = 2 * spreading; wait <= RoundLate::longest;) {
+    const bool is_late = searching() && maker_->misses_somebody();
+    if (is_late) hear(network_.id(), RoundLate{maker_->search().time, wait});
+    const Duration pause = is_late ? wait - spreading : spreading;
+    if (is_late) wait += wait / 3;
+    co_await network_.loop().sleep_for(pause);
+  }
+}
+
+void Matchmaking::hear(const PeerId& from, const RoundLate& late) {
+  const bool is_believed = !network_.is_observer(from) && late.time.step <= newest_step_seen() + 1;
+  if (!is_believed || !late_.hear(late, now())) return;
+  for (const Contact& other : whom_to_tell(network_)) tell(other.id, late);
+  if (!searching() || !maker_->search().awaits_busy) return;
+  maker_->hold(late_.hold_for(maker_->search().time));
+  changed_.set();
 }
 
 // --- the kept group ---

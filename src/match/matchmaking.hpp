@@ -17,6 +17,7 @@
 #include "loop/task_group.hpp"
 #include "match/early_questions.hpp"
 #include "match/kept_group.hpp"
+#include "match/late_rounds.hpp"
 #include "match/matchmaker.hpp"
 #include "match/run_clock.hpp"
 #include "match/search.hpp"
@@ -104,6 +105,7 @@ class Matchmaking final : public Service {
   }
 
   bool is_outdated(const Search& search) const;
+  Task<> report_delays();
   void follow_kept();
   void carry_out_all();
   void carry_out(const MatchAction& action);
@@ -120,6 +122,7 @@ class Matchmaking final : public Service {
   void hear(const PeerId& from, const Declined& declined);
   void hear(const PeerId& from, const StepBegun& begun);
   void hear(const PeerId& from, const Renewal& renewal);
+  void hear(const PeerId& from, const RoundLate& late);
   void hear_clock(const PeerId& from, std::uint64_t step);
   void advance_clock(std::uint64_t step);
 
@@ -131,6 +134,7 @@ class Matchmaking final : public Service {
   Scope* scope_ = nullptr;           // of the search under way
   KeptGroup kept_{run_};
   EarlyQuestions early_;
+  LateRounds late_;
   Time comes_{};
   bool is_busy_ = false;
   RunClock clock_;

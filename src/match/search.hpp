@@ -51,6 +51,8 @@ struct Search {
   bool keeps_group = false;
   // A peer that is still in an earlier round is awaited for as long as it keeps saying so.
   bool awaits_busy = false;
+  // If not 0, the members get only the digits below this one, and some share a digit.
+  std::uint32_t digits = 0;
 };
 
 }  // namespace moshpit

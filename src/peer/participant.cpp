@@ -230,7 +230,7 @@ Task<StepOutcome> Participant::average_once(StepRequest request) {
 }
 
 Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
-  Admission admission(request, plan_->outlier_factor);
+  Admission admission(request, plan_->outlier_factor, plan_->weight_limit);
   const std::uint64_t length = length_of(*plan_, Averaged::state, request.fragment);
   auto outcome = co_await averager_->step(std::move(request), &admission);
   if (admission.group_for_state()) {

@@ -19,6 +19,8 @@ constexpr std::uint64_t largest_fragment = std::uint64_t{1} << 31;
 
 // Fewer make an average late, and more spend the period on round trips.
 constexpr std::uint64_t auto_fragments = 4;
+// A second dimension doubles the bytes and the round trips of a step.
+constexpr std::uint32_t auto_group = 64;
 // Models that train apart for hundreds of steps are worse than one that trains alone.
 constexpr std::uint32_t auto_overlap = 100;
 
@@ -33,6 +35,7 @@ std::uint32_t fragments_for(std::uint64_t parameters, std::uint64_t wanted) {
 // The period is the shortest one, and the codec that of the last steps, which send the residuals.
 void set_auto(RunPlan& plan) {
   plan.period = 1;
+  plan.largest_group = auto_group;
   plan.fragments = fragments_for(plan.changes, auto_fragments);
   plan.codec = Codec::int8;
   plan.merge = MergeRule::add;

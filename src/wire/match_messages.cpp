@@ -86,6 +86,11 @@ void put(const StepBegun& begun, wire::MatchNote& out) {
   out.mutable_step_begun()->set_step(begun.step);
 }
 
+void put(const RoundLate& late, wire::MatchNote& out) {
+  to_wire(late.time, *out.mutable_round_late()->mutable_time());
+  out.mutable_round_late()->set_wait_nanoseconds(to_wire(late.wait));
+}
+
 void put(const Renewal& renewal, wire::MatchNote& out) {
   wire::Renewal& message = *out.mutable_renewal();
   message.set_kind(static_cast<std::uint32_t>(renewal.kind));
@@ -162,6 +167,13 @@ std::optional<MatchNote> take(const wire::Declined& message) {
 std::optional<MatchNote> take(const wire::StepBegun& message) {
   if (message.step() > step_limit) return std::nullopt;
   return StepBegun{message.step()};
+}
+
+std::optional<MatchNote> take(const wire::RoundLate& message) {
+  const auto time = time_from_wire(message.time());
+  const auto wait = duration_from_wire(message.wait_nanoseconds());
+  if (!time || !wait || *wait > RoundLate::longest) return std::nullopt;
+  return RoundLate{*time, *wait};
 }
 
 std::optional<MatchNote> take(const wire::Renewal& message) {
@@ -307,6 +319,8 @@ std::optional<MatchNote> decode_match_note(ByteView bytes) {
       return take(message.declined());
     case wire::MatchNote::kStepBegun:
       return take(message.step_begun());
+    case wire::MatchNote::kRoundLate:
+      return take(message.round_late());
     case wire::MatchNote::kRenewal:
       return take(message.renewal());
     case wire::MatchNote::NOTE_NOT_SET:

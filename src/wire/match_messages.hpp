@@ -83,6 +83,13 @@ struct StepBegun {
   std::uint64_t step = 0;
 };
 
+struct RoundLate {
+  static constexpr Duration longest = std::chrono::seconds(30);
+
+  RoundTime time;
+  Duration wait{0};
+};
+
 // What a member brings to a round, as in MatchQuestion.
 struct RenewalTerms {
   std::uint64_t bandwidth = 0;
@@ -106,7 +113,8 @@ struct Renewal {
   std::vector<RenewalTerms> terms{};
 };
 
-using MatchNote = std::variant<Assembled, Withdrawal, Redirection, Declined, StepBegun, Renewal>;
+using MatchNote =
+    std::variant<Assembled, Withdrawal, Redirection, Declined, StepBegun, Renewal, RoundLate>;
 
 // A hash of what all members must agree on. Their order counts, and by what they share out the
 // vector: their bandwidths, and whether they accept connections. And whether they average at all.
