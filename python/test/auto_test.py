@@ -20,8 +20,8 @@ def adam(model):
 
 
 def by_default(model, steps, **options):
-    return moshpit.Optimizer(model, adam(model), steps=steps, batch_size=BATCH,
-                             listen="127.0.0.1:0", **options)
+    options.setdefault("listen", "127.0.0.1:0")
+    return moshpit.Optimizer(model, adam(model), steps=steps, batch_size=BATCH, **options)
 
 
 def plain_weights(steps):
@@ -88,16 +88,24 @@ class AutoTest(OptimizerRuns):
 
     def test_peers_whose_data_use_other_experts_are_no_outliers(self):
         def loss(model, index, done):
-            return loss_of(model[index], batch_of(index, done))
+            # Weight decay must move the idle expert: the check ignores an update of exactly 0.
+            x = batch_of(index, done)
+            return loss_of(model[index], x) + 0 * loss_of(model[1 - index], x)
 
         for options in ({}, {"mode": "outer", "period": 30}):
             models = [torch.nn.ModuleList([small_model(), small_model()]) for _ in range(2)]
             metrics = self.train_together(models, loss, 120, **options)
-            self.assertEqual([one["dropped"] for one in metrics], [0, 0])
+            with self.subTest(**options):
+                self.assertEqual([one["dropped"] for one in metrics], [0, 0])
 
     def test_averages_below_the_precision_of_bfloat16_count(self):
         values = torch.linspace(1.001, 1.002, 10_000)
-        rounded = dithered_to_bfloat16(values).bfloat16().float()
+        module = torch.nn.Linear(len(values), 1, bias=False).bfloat16()
+        model = moshpit.TorchModel(module, adam(module))
+        model._fit_to_run(moshpit.plan_for(model, "auto"))
+        model.parameters[:] = values.numpy()
+        model.store("parameters")
+        rounded = weights(module).float()
         self.assert_close(rounded.mean(), values.mean(), 1e-4)
         self.assert_close(dithered_to_bfloat16(rounded), rounded, 0)
 
