@@ -82,6 +82,35 @@ TEST_F(RunViewTest, says_how_fast_everybody_is_and_how_long_the_run_lasts) {
   EXPECT_EQ(events(), Events());  // who was there before came unseen
 }
 
+TEST_F(RunViewTest, follows_the_furthest_member_of_an_auto_run) {
+  EXPECT_TRUE(view.as_json().at("auto").is_null());
+  RunPlan automatic = plan();
+  automatic.mode = TrainingMode::automatic;
+  automatic.fragments = 4;
+  automatic.steps = 4001;
+  view = RunView(automatic);
+  for (const int number : {1, 2, 3}) join(number);
+  for (MemberStatus& one : members) one.health.cadence = Cadence();
+  members[1].health.cadence = Cadence{500ms, 125ms, Codec::int2, CadenceLimit::latency, 10'000'000};
+  for (int second = 0; second < 10; ++second) {
+    members[1].step += 1;
+    members[1].health.position += 10;
+    work();
+  }
+  const nlohmann::json expected{{"optimizer_step", 100},
+                                {"optimizer_steps", 1000},
+                                {"period", 4},
+                                {"period_seconds", 0.5},
+                                {"codec", "int2"},
+                                {"limited_by", "latency"},
+                                {"gigabytes_per_hour", 36},
+                                {"sentence",
+                                 "Averaging every 4.0 steps (0.50 s) in int2, limited by the "
+                                 "latency. Each machine sends up to 36 GB an hour."}};
+  EXPECT_EQ(view.as_json().at("auto"), expected);
+  EXPECT_NEAR(view.as_json().at("seconds_left"), 90, 0.1);
+}
+
 TEST_F(RunViewTest, tells_who_came_and_who_left) {
   join(1);
   work();

@@ -24,6 +24,9 @@ from shared_machine import POLL_INTERVAL
 FOREVER = ("--hidden", "4", "--steps", "1000000000")
 BROWSER = shutil.which("chromium")
 ODD_NAME = '<b id="x">\\é{}</b>'
+# On a busy machine, a peer may miss a round and leave the other one alone.
+CADENCE = r"(Averaging [^<\n]+ in int\d|Not averaging)[^<\n]+\."
+TRAFFIC = r"Each machine sends up to [\d.]+ GB an hour\."
 # A line of Prometheus's text format.
 LABEL = r'[a-z_]+="(?:[^"\\\n]|\\["\\n])*"'
 METRICS_LINE = re.compile(r"# HELP [a-z_]+ .+|# TYPE [a-z_]+ (counter|gauge)|"
@@ -34,6 +37,14 @@ def get(url, **headers):
     request = urllib.request.Request(url, headers=headers)
     with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
         return answer.read().decode()
+
+
+def rendered(url: str) -> str:
+    with tempfile.TemporaryDirectory() as profile:
+        words = [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--dump-dom",
+                 "--virtual-time-budget=3000", "--user-data-dir=" + profile, url]
+        return subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE,
+                              env=dict(os.environ, HOME=profile)).stdout
 
 
 class Page(LightTest):
@@ -54,6 +65,15 @@ class Page(LightTest):
                 return seen
             time.sleep(POLL_INTERVAL)
         self.fail("the page never showed %s, but %s" % (what, seen))
+
+    def begin_in_auto_mode(self) -> str:
+        """Returns the page's address, once two peers average."""
+        self.begin("--page", "0", "--mode", "auto")
+        url = self.first.next("page")["url"]
+        self.join()
+        self.see(url, "a cadence", lambda seen: seen["rounds"] and seen["auto"] and
+                 seen["auto"]["limited_by"] != "alone")
+        return url
 
     def test_a_peer_that_is_killed(self):
         self.begin("--page", "0")
@@ -118,6 +138,16 @@ class Page(LightTest):
         self.assertTrue(all(member["bytes_sent"] for member in status["members"]))
         self.assertIn(ODD_NAME + "\n", run("status", self.started["invite"]).stdout)
 
+    def test_status_of_an_auto_run(self) -> None:
+        self.begin_in_auto_mode()
+        status, = events(run("status", self.started["invite"], "--json").stdout)
+        self.assertEqual(status["auto"]["optimizer_steps"], 10**9)
+        text = run("status", self.started["invite"]).stdout
+        for line in ("the run is 1000000000 optimizer steps long", r"Optimizer step: +[1-9]\d*",
+                     "Auto mode: +" + CADENCE, "Traffic: +" + TRAFFIC):
+            with self.subTest(line):
+                self.assertRegex(text, line + "\n")
+
     def test_a_helper_is_listed_apart(self):
         self.begin("--page", "0")
         url = self.first.next("page")["url"]
@@ -178,11 +208,7 @@ class Page(LightTest):
         url = self.first.next("page")["url"]
         _, other = self.join("--name", ODD_NAME)
         self.see(url, "two peers", lambda seen: len(seen["members"]) == 2 and seen["rounds"])
-        with tempfile.TemporaryDirectory() as profile:
-            words = [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--dump-dom",
-                     "--virtual-time-budget=3000", "--user-data-dir=" + profile, url]
-            seen = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE,
-                                  env=dict(os.environ, HOME=profile)).stdout
+        seen = rendered(url)
         table = seen[seen.index('id="members"'):]
         self.assertIn(self.started["peer"][:8], table)
         self.assertIn(other[:8], table)
@@ -191,6 +217,14 @@ class Page(LightTest):
         self.assertIn("The run waits for ", seen)
         self.assertIn('class="pill live"', seen)
         self.assertEqual(seen.count('class="peer'), 2)
+        self.assertIn('id="cadence" hidden', seen)
+
+    @unittest.skipUnless(BROWSER, "there is no Chromium")
+    def test_what_a_person_sees_of_an_auto_run(self) -> None:
+        seen = rendered(self.begin_in_auto_mode())
+        for part in (f'id="cadence">{CADENCE} {TRAFFIC}<', ">of 1[^<]+ optimizer steps<"):
+            with self.subTest(part):
+                self.assertRegex(seen, part)
 
 
 if __name__ == "__main__":
