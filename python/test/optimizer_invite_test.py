@@ -1,5 +1,7 @@
 """moshpit.Optimizer with a pre-made invite, and with a checkpoint folder of its own."""
 
+import base64
+import hashlib
 import json
 import os
 import signal
@@ -8,19 +10,32 @@ import subprocess
 import sys
 import time
 import unittest
+from typing import Any
 from unittest import mock
 
 import moshpit
+from auto_test import by_default
 from moshpit._run.monitor import Monitor
 from optimizer_runs import TIMEOUT, OptimizerRuns, batch_of, small_model, step, weights, wrap
 from page_test import get
 
 
-def new_invite():
+def free_address() -> str:
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{probe.getsockname()[1]}"
-    command = [sys.executable, "-m", "moshpit", "invite", "new", address]
+        return f"127.0.0.1:{probe.getsockname()[1]}"
+
+
+def invite_of_0_2_0() -> str:
+    """Has the secret of test/compat/0.2.0/files/premade-invite, and a free port."""
+    address = free_address().encode()
+    payload = base64.b64decode("llTPeuHSqI8GUgYDGAOlEQ==") + bytes([len(address)]) + address
+    text = base64.urlsafe_b64encode(payload + hashlib.sha256(payload).digest()[:4])
+    return "moshpit2:" + text.decode().rstrip("=")
+
+
+def new_invite():
+    command = [sys.executable, "-m", "moshpit", "invite", "new", free_address()]
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout
 
 
@@ -92,6 +107,42 @@ class PremadeInvite(OptimizerRuns):
         self.assertGreaterEqual(optimizer.steps_done, 12)
         with self.assertRaisesRegex(moshpit.Error, "period is 4 and not 2"):
             self.wrap(small_model(), period=2, **options)
+
+    def test_a_stored_run_resumes_after_a_machine_without_a_checkpoint_has_started(self) -> None:
+        def store(**options: Any) -> list[float]:
+            model = small_model()
+            with by_default(model, 1000, **options) as optimizer:
+                for done in range(40):
+                    step(model, optimizer, batch_of(done))
+            return weights(model).tolist()
+
+        def resume(invite: str, mode: str) -> None:
+            options, folder = {"run": invite, "listen": ""}, folders[mode]
+            storing = self.fork(lambda: store(mode=mode, checkpoints=folder, **options))
+            saved = storing.result()
+            storing.exit_code()  # frees the meeting point's port
+            model = small_model()
+            with by_default(small_model(), 1000, **options) as first:
+                with by_default(model, 1000, checkpoints=folder, **options) as late:
+                    self.assertEqual(first._membership.peer.plan.mode, mode)
+                    self.assertEqual((late.steps_done, weights(model).tolist()), (40, saved))
+
+        invites = {"moshpit-sgd": invite_of_0_2_0(), "auto": new_invite()}
+        folders = {mode: self.folder() for mode in invites}
+        for process in [self.fork(resume, invite, mode) for mode, invite in invites.items()]:
+            process.result()
+
+    def test_a_script_without_a_mode_joins_a_run_with_the_other_default(self) -> None:
+        def join(invite: str, mode: str) -> None:
+            with by_default(small_model(), 100, run=invite, listen="", mode=mode):
+                with by_default(small_model(), 100, run=invite) as joined:
+                    self.assertEqual(joined._membership.peer.plan.mode, mode)
+                with self.assertRaisesRegex(moshpit.Error, "another plan.*seed is"):
+                    by_default(small_model(), 100, run=invite, seed=77)
+
+        cases = ((new_invite(), "moshpit-sgd"), (invite_of_0_2_0(), "auto"))
+        for process in [self.fork(join, *case) for case in cases]:
+            process.result()
 
     def test_a_watch_only_invite_admits_only_an_observer(self):
         peer = moshpit.Peer.start_run(moshpit.RunPlan(elements=2))

@@ -1,6 +1,8 @@
 """Opens the peer of an Optimizer that has no shared folder: it joins, resumes or starts a run."""
 
+import base64
 import contextlib
+import hashlib
 from typing import Any, Optional
 
 from moshpit import Error
@@ -9,19 +11,24 @@ from moshpit._folder.own_folder import OwnFolder
 from moshpit._moshpit import Checkpoint, Peer, RunPlan, _is_of_invite
 from moshpit._run.settings import RunSettings
 
+_PREMADE = "moshpit2:"
+_SECRET_SIZE = 16  # Invite::secret_size
+_AUTO_MARK = bytes(2)  # `moshpit invite new` makes the run id begin with it
+
 
 def arrive(settings: RunSettings, model: Any,
            folder: Optional[OwnFolder]) -> tuple[Peer, Optional[Checkpoint]]:
     """Returns the peer, and the checkpoint to pass to Trainer."""
     checkpoint = folder.load() if folder else None
-    if settings.invite and not settings.invite.startswith("moshpit2:"):
+    if settings.invite and not settings.invite.startswith(_PREMADE):
         logger.info("Joining the run of the invite.")
         peer = Peer.meet(settings.invite, model=settings.model_name, on_wait=_tell,
                          **settings.peer_options)
         if folder and checkpoint:
             _check_is_of_the_run(folder, checkpoint, peer)
         return peer, checkpoint
-    plan = settings.new_plan(model, checkpoint.plan.mode if checkpoint else None)
+    mode = checkpoint.plan.mode if checkpoint else _default_mode(settings.invite)
+    plan = settings.new_plan(model, mode)
     if folder and checkpoint:
         if settings.invite and not _is_of_invite(checkpoint, settings.invite):
             raise Error("invalid_argument", f"{folder.path} holds a checkpoint of a run with "
@@ -44,14 +51,30 @@ def arrive(settings: RunSettings, model: Any,
     return peer, checkpoint
 
 
+def _default_mode(invite: Optional[str]) -> str:
+    """An unmarked invite may have a run of release 0.2.0, stored on machines that come later.
+
+    A run cannot change its mode when they do, and until then only the invite tells of them.
+    """
+    return "moshpit-sgd" if invite and not _run_id(invite).startswith(_AUTO_MARK) else "auto"
+
+
+def _run_id(invite: str) -> bytes:
+    """Of a valid pre-made invite, as docs/reference/formats.md defines it."""
+    secret = base64.urlsafe_b64decode(invite.removeprefix(_PREMADE) + "==")[:_SECRET_SIZE]
+    fields = (len(field).to_bytes(8, "little") + field for field in (b"pre-made invite", secret))
+    return hashlib.sha256(b"".join(fields)).digest()
+
+
 def _meet(invite: str, settings: RunSettings, model: Any, plan: RunPlan, step: int) -> Peer:
-    """The others may have resumed a run that the same script started in moshpit-sgd mode."""
+    """A script that leaves the mode open joins a run with the default of either release."""
     try:
         return Peer.meet(invite, plan, step, on_wait=_tell, **settings.peer_options)
     except Error as error:
         if error.code == "incompatible" and settings.leaves_mode_open and step == 0:
+            other = "moshpit-sgd" if plan.mode == "auto" else "auto"
             with contextlib.suppress(Error):
-                return Peer.meet(invite, settings.new_plan(model, "moshpit-sgd"), on_wait=_tell,
+                return Peer.meet(invite, settings.new_plan(model, other), on_wait=_tell,
                                  **settings.peer_options)
         raise
 
