@@ -38,7 +38,9 @@ def machine(index: int, folder: str, millions: int, steps: int) -> None:
             optimizer.step()
             stepping += time.thread_time()
             if WARM_UP <= optimizer.steps_done <= WARM_UP + steps:
-                periods = optimizer.peer.snapshot().step / optimizer.peer.plan.fragments
+                assert optimizer._membership is not None
+                peer = optimizer._membership.peer
+                periods = peer.snapshot().step / peer.plan.fragments
                 marks.append((periods, stepping, time.process_time() - time.thread_time()))
     if index == 0:
         time.sleep(2)  # until the others have exited

@@ -2,6 +2,9 @@
 #include "sim/training/auto_fleet.hpp"
 
 #include <gtest/gtest.h>
+#include <map>
+
+#include "base/norms.hpp"
 
 namespace moshpit::sim {
 namespace {
@@ -44,6 +47,56 @@ TEST(AutoFleet, AllPeersFollowALinkThatChanges) {
   ASSERT_TRUE(fleet.finish());
   EXPECT_EQ(cadence_of(fleet).codec, Codec::int4);
   for (const std::size_t peer : {1, 2, 3}) EXPECT_EQ(cadence_of(fleet, peer), cadence_of(fleet));
+}
+
+// One after the other, steps would take a round trip and a half each.
+TEST(AutoFleet, RoundsOverlapOnALongWay) {
+  AutoFleet fleet({.network = {.latency_min = 100ms, .latency_max = 100ms}});
+  fleet.run_for(3s);
+  const std::uint64_t before = fleet.peer(0).training().steps_begun();
+  fleet.run_for(30 * 300ms);
+  EXPECT_GE(fleet.peer(0).training().steps_begun() - before, 55U);
+  ASSERT_TRUE(fleet.finish());
+  EXPECT_TRUE(fleet.model(3).parameters() == fleet.model(0).parameters());
+}
+
+FleetOptions eleven_on_a_grid() {
+  return {.speeds = {1, 1, 1, 1, 1, 1, 1, 1, 0.5, 0.5, 0.25},
+          .steps = 1000,
+          .network = slow_links(),
+          .largest_group = 8};
+}
+
+TEST(AutoFleet, AGridWithHolesMovesAllReplicasAlike) {
+  std::optional<AutoFleet> fleet;
+  std::vector<std::vector<float>> moves(11);
+  FleetOptions options = eleven_on_a_grid();
+  options.on_step = [&](std::size_t peer, const StepReport& report) {
+    if (report.step != 12 && report.step != 16) return;
+    EXPECT_EQ(report.rounds.at(0).grid.text(), "4x4");
+    const std::vector<float> state = fleet.value().peer(peer).state();
+    moves[peer].resize(state.size());
+    std::ranges::transform(state, moves[peer], moves[peer].begin(), std::minus());
+  };
+  fleet.emplace(options).run_for(15s);
+  for (const auto& move : moves) {
+    EXPECT_LT(distance_between(move, moves[0]), 0.05 * norm_of(moves[0]));
+  }
+}
+
+TEST(AutoFleet, AGridWaitsForASlowGroup) {
+  std::map<std::uint64_t, int> in_groups;
+  FleetOptions options = eleven_on_a_grid();
+  options.on_step = [&](std::size_t, const StepReport& report) {
+    for (const RoundReport& round : report.rounds) {
+      in_groups[report.step] += round.view.count() >= 3 ? 1 : 0;
+    }
+  };
+  AutoFleet fleet(options);
+  fleet.run_for(4s);
+  fleet.world().clog(fleet.world().host(2), 10);
+  fleet.run_for(25s);
+  for (std::uint64_t step = 3; step <= 12; ++step) EXPECT_EQ(in_groups[step], 2 * 11) << step;
 }
 
 }  // namespace

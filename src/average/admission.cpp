@@ -88,7 +88,8 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   for (double& weight : vector.weights) weight *= verdict.factor;
   own.weight *= verdict.factor;
   own.tempo = common_tempo(members_);
-  if (own.tempo) share_weight_by_digit(group, vector);
+  if (submission_.is_auto_change) carry_residuals(vector);
+  if (submission_.is_auto_change) share_weight_by_digit(group, vector);
   own.step_work = verdict_.step_work;
   for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
     own.gauges[gauge].usual = usual_after(members_, verdict_, self_, gauge, rules_.outlier_factor);
@@ -103,6 +104,16 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   if (rules_.what == Averaged::change) compare_replicas(group);
   if (group != nullptr && !group_for_state_) share_buffers(*group);
   note_warnings(group);
+}
+
+// A residual is a part of the model's movement, whatever the weights were then. With its old weight,
+// that of a long period would be multiplied in the short one that follows.
+void Admission::carry_residuals(WeightedVector& vector) const {
+  double total = 0;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    total += members_[i].weight * verdict_.members[i].factor;
+  }
+  std::ranges::fill(vector.residual_weights, total / static_cast<double>(members_.size()));
 }
 
 // Each group of the next round must get the same weight from this one, however many of its members

@@ -38,6 +38,7 @@ class Admission final : public Reviewer {
 
  private:
   void note_warnings(const Group* group);
+  void carry_residuals(WeightedVector& vector) const;
   void share_weight_by_digit(const Group* group, WeightedVector& vector);
   void compare_replicas(const Group* group);
   bool is_repair_due(bool all_agree) const;

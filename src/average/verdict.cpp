@@ -150,7 +150,7 @@ GroupVerdict verdict_on(std::span<const Provenance> members, const VerdictRules&
   for (const Provenance& member : members) {
     verdict.step_work = std::max(verdict.step_work, member.step_work);
   }
-  if (verdict.step_work == 0) {
+  if (verdict.step_work == 0) {  // right after a resume
     for (const Provenance& member : members) verdict.step_work += member.weight;
   }
   if (rules.outlier_factor > 0) find_outliers(members, rules.outlier_factor, verdict);

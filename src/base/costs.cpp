@@ -35,13 +35,16 @@ PeriodBound bound_of_machines(const Costs& costs) {
   return tighter({costs.local_step, CadenceLimit::local_steps}, {cpu, CadenceLimit::cpu});
 }
 
-Codec codec_for(const Costs& costs) {
-  const double spare =
-      share_for_precision * std::max(bound_of_machines(costs).seconds, costs.latency);
+Codec finest_within(const Costs& costs, double spare) {
   for (const Codec codec : {Codec::int4, Codec::int2}) {
     if (costs.sending > 0 && costs.sending * bits_per_value(codec) <= spare) return codec;
   }
   return Codec::int1;
+}
+
+Codec codec_for(const Costs& costs) {
+  return finest_within(
+      costs, share_for_precision * std::max(bound_of_machines(costs).seconds, costs.latency));
 }
 
 PeriodBound bound_of_resources(const Costs& costs) {
@@ -76,6 +79,13 @@ Cadence cadence_for(const Costs& costs) {
   cadence.period = from_seconds(bound.seconds);
   cadence.limit = bound.limit;
   return cadence;
+}
+
+// Sending takes less than the delay, so the delay that it causes in turn is shorter.
+Codec codec_after(const Costs& costs, Duration since) {
+  const double delay = seconds(since - cadence_for(costs).period);
+  return std::ranges::max(codec_for(costs), finest_within(costs, share_of_link * delay), {},
+                          bits_per_value);
 }
 
 Duration period_of_link(const Costs& costs) {

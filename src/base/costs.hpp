@@ -24,6 +24,10 @@ Costs combined(const Costs& one, const Costs& other);
 
 Cadence cadence_for(const Costs& costs);
 
+// For a fragment that was last averaged so long ago. A delay makes its change larger than the next
+// ones, which would need several periods to send the rounding error, so it gets more bits.
+Codec codec_after(const Costs& costs, Duration since);
+
 // A fragment is not averaged again sooner. This is the cadence's period without the latency, which
 // passes by itself.
 Duration shortest_period(const Costs& costs);

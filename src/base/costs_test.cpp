@@ -29,6 +29,12 @@ TEST(Costs, FrequencyComesBeforePrecision) {
   }
 }
 
+TEST(Costs, AChangeGetsMoreBitsAfterADelay) {
+  EXPECT_EQ(codec_after(costs_at(100), from_seconds(1)), Codec::int1);
+  EXPECT_EQ(codec_after(costs_at(100), from_seconds(2)), Codec::int2);
+  EXPECT_EQ(codec_after(costs_at(100), from_seconds(4)), Codec::int4);
+}
+
 TEST(Costs, TheWorstCostOfAnyPeerCounts) {
   const Costs busy{.local_step = 0.8, .copying = 0.07};
   EXPECT_EQ(combined(costs_at(100), busy), combined(busy, combined({}, costs_at(100))));

@@ -48,25 +48,29 @@ double distance_between(std::span<const float> one, std::span<const float> other
 // variance 1. The factors of a block repeat, with another sign for each block and lane, so that
 // they stay in the cache. They are not just 1 and -1, because equal differences could then cancel
 // exactly.
-Sketch sketch_of(std::span<const float> values) {
-  constexpr std::size_t block_size = 1024;
-  Random random(1);
-  std::array<double, block_size> factors{};
-  for (double& factor : std::span(factors).first(std::min(block_size, values.size()))) {
-    const double size = 0.7 + 0.57 * random.unit();
-    factor = random.chance(0.5) ? size : -size;
+Sketcher::Sketcher(std::size_t length) {
+  for (double& factor : std::span(factors_).first(std::min(block_size, length))) {
+    const double size = 0.7 + 0.57 * random_.unit();
+    factor = random_.chance(0.5) ? size : -size;
   }
-  Sketch sketch{};
+}
+
+void Sketcher::add(std::span<const float> values) {
   for (std::size_t begin = 0; begin < values.size(); begin += block_size) {
     const auto block = values.subspan(begin, std::min(block_size, values.size() - begin));
     const Sketch sums =
-        sums_by_lane(block.size(), [&](std::size_t i) { return factors[i] * block[i]; });
-    const std::uint64_t signs = random.next();
+        sums_by_lane(block.size(), [&](std::size_t i) { return factors_[i] * block[i]; });
+    const std::uint64_t signs = random_.next();
     for (std::size_t lane = 0; lane < lanes; ++lane) {
-      sketch[lane] += ((signs >> lane) & 1U) == 0 ? sums[lane] : -sums[lane];
+      sketch_[lane] += ((signs >> lane) & 1U) == 0 ? sums[lane] : -sums[lane];
     }
   }
-  return sketch;
+}
+
+Sketch sketch_of(std::span<const float> values) {
+  Sketcher sketcher(values.size());
+  sketcher.add(values);
+  return sketcher.sketch();
 }
 
 double distance_between(const Sketch& one, const Sketch& other) {

@@ -2,15 +2,34 @@
 // order, so they are finite if the values are, and equal on all machines. Pure.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <span>
 
 #include "base/provenance.hpp"
+#include "base/random.hpp"
 
 namespace moshpit {
 
 double norm_of(std::span<const float> values);
 // Requires: equal lengths.
 double distance_between(std::span<const float> one, std::span<const float> other);
+
+// Sketches a vector piece by piece, while another pass has each piece in the cache.
+class Sketcher {
+ public:
+  // All pieces but the last are multiples of this.
+  static constexpr std::size_t block_size = 1024;
+
+  explicit Sketcher(std::size_t length);
+  void add(std::span<const float> values);
+  const Sketch& sketch() const { return sketch_; }
+
+ private:
+  Random random_{1};
+  std::array<double, block_size> factors_{};
+  Sketch sketch_{};
+};
 
 Sketch sketch_of(std::span<const float> values);
 double distance_between(const Sketch& one, const Sketch& other);

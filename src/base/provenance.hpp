@@ -68,7 +68,8 @@ struct Submission {
   // Beside a change: at a check, or if replicas were seen to differ. In auto mode it is always
   // there, because it is no copy, and it lacks the buffers.
   Values state;
-  Values buffers{};  // only at a check, and in auto mode
+  Values buffers{};             // only at a check, and in auto mode
+  bool is_auto_change = false;  // its norm was measured as it was written, so it is finite
 };
 
 struct TrainingWarning {

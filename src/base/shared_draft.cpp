@@ -14,14 +14,27 @@ void ask_for_huge_pages(void* memory, std::size_t bytes) {
   madvise(memory, bytes - bytes % huge_page, MADV_HUGEPAGE);
 }
 
+// Owns a draft's memory. It has room for one more value, so that it can serve all fragments of a
+// model, whose lengths differ by one.
+struct Allocation {
+  const float* begin;
+  std::size_t size;
+
+  bool fits(std::size_t wanted) const { return wanted + 1 >= size && wanted <= size + 1; }
+  void operator()(float* memory) const { std::allocator<float>().deallocate(memory, size + 1); }
+};
+
 }  // namespace
 
-SharedDraft::SharedDraft(std::size_t size)
-    : memory_(std::make_shared_for_overwrite<float[]>(size)), size_(size) {
+SharedDraft::SharedDraft(std::size_t size) : size_(size) {
+  float* const memory = std::allocator<float>().allocate(size + 1);
+  memory_.reset(memory, Allocation{memory, size});
   ask_for_huge_pages(memory_.get(), size * sizeof(float));
 }
 
 SharedDraft::SharedDraft(std::size_t size, Values spare) {
+  const auto* const allocation = std::get_deleter<Allocation>(spare.memory_);
+  if (allocation && allocation->begin == spare.data() && allocation->fits(size)) spare.size_ = size;
   const bool serves = spare.size() == size && is_free(spare);
   *this = serves ? SharedDraft(std::move(spare)) : SharedDraft(size);
 }

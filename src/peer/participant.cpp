@@ -27,9 +27,11 @@ Error not_in_time(const DownloadProgress& progress) {
                                            " Try again: the download resumes where it stopped.");
 }
 
-bool averaged_nothing(const StepReport& report) {
-  const auto averaged = [](const RoundReport& round) {
-    return round.outcome == RoundOutcome::averaged;
+// In auto mode a whole group may have no weight. Its verdict and its state count all the same.
+bool has_missed_the_others(const RunPlan& plan, const StepReport& report) {
+  const auto averaged = [&](const RoundReport& round) {
+    return round.outcome == RoundOutcome::averaged ||
+           (plan.mode == TrainingMode::automatic && round.view.count() > 1);
   };
   return !report.rounds.empty() && std::ranges::none_of(report.rounds, averaged);
 }
@@ -163,7 +165,7 @@ Task<StepOutcome> Participant::average(StepRequest request) {
   again.content = 0;
   again.step = 0;
   auto outcome = co_await average_once(std::move(request));
-  if (!may_be_late || !averaged_nothing(outcome.report)) co_return outcome;
+  if (!may_be_late || !has_missed_the_others(*plan_, outcome.report)) co_return outcome;
   // Who names a step trains beside it, comes late by nature, and must not call the others to the
   // next one: it is there when they begin.
   if (!next) co_await await_next_step(outcome.report.step);

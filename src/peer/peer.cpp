@@ -70,6 +70,7 @@ std::optional<Error> check_request(const RunPlan& plan, const StepRequest& reque
     return Error(ErrorCode::invalid_argument,
                  "An averaging step can have at most " + std::to_string(rounds_limit) + " rounds.");
   }
+  if (request.submission && request.submission->is_auto_change) return std::nullopt;
   if (all_finite(request.values)) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
                "The vector contains NaN or infinite values: skip this step, or replace them.");

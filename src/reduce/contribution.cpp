@@ -46,8 +46,8 @@ std::span<const float> Contribution::brought(std::size_t chunk) {
   const double factor = vector_->residual_factor(chunk);
   const auto residuals = part(vector_->residuals, chunk);
   if (factor == 1) return residuals;
-  brought_.assign(layout_.size(chunk), 0.0f);
-  std::ranges::copy(residuals, brought_.begin());
+  brought_.assign(residuals.begin(), residuals.end());
+  brought_.resize(layout_.size(chunk));
   multiply(brought_, static_cast<float>(factor));
   return brought_;
 }

@@ -155,18 +155,29 @@ LocalWork AutoTraining::take_work(std::uint32_t fragment, Time now) {
           steps};
 }
 
+// A change is as old as the fragment's last turn, or as its local steps if they were held back.
+Codec AutoTraining::codec_for(std::uint32_t fragment, Time now) const {
+  if (!agreed_) return Codec::int1;
+  const auto time_of = [this](std::uint64_t steps) {
+    return from_seconds(agreed_->costs.local_step * static_cast<double>(steps));
+  };
+  const Duration age =
+      std::max(now - turns_[fragment].began, time_of(shadow_.steps_handed_over(fragment)));
+  return codec_after(agreed_->costs, std::min(age, time_of(training_.position())));
+}
+
 StepRequest AutoTraining::begin(const Run& run) {
   const std::uint64_t number = std::max(training_.latest_step() + 1, run.newest_step);
   latest_fragment_ = fragment_at(plan_, number);
   is_hurried_ = false;
+  const Codec codec = codec_for(latest_fragment_, run.now);
   training_.add_work(latest_fragment_, take_work(latest_fragment_, run.now));
   StepRequest request = training_.begin(run);
   shadow_.follow_discard();
   turns_[latest_fragment_].weight = request.weight;
   under_way_.push_back(latest_fragment_);
   Submission submission = *request.submission;
-  submission.provenance.tempo =
-      Tempo{meter_.costs(), cadence().value_or(Cadence()).codec, training_.position()};
+  submission.provenance.tempo = Tempo{meter_.costs(), codec, training_.position()};
   request.submission = std::make_shared<const Submission>(std::move(submission));
   return request;
 }

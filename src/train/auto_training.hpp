@@ -79,6 +79,7 @@ class AutoTraining {
 
   bool is_last(std::uint64_t position) const;
   Duration period() const;
+  Codec codec_for(std::uint32_t fragment, Time now) const;
   Duration between_steps() const;
   bool may_begin(const Run& run) const;
   Time earliest_turn(std::uint32_t fragment) const;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/norms.hpp"
 #include "train/model_memory.hpp"
 
 namespace moshpit {
@@ -105,6 +106,11 @@ StateParts<std::span<float>> state_to_change(Fragment& fragment) {
 void write_state(Fragment& fragment, std::span<float> out) {
   auto next = out.begin();
   for (const auto part : state_of(fragment)) next = std::ranges::copy(part, next).out;
+}
+
+Sketch sketch_of_replica(Fragment& fragment) {
+  const auto* const outer = std::get_if<OuterSteps>(&fragment.mode);
+  return outer != nullptr ? outer->outer().sketch_of_anchor() : sketch_of(state_of(fragment)[0]);
 }
 
 Magnitude update_of(Fragment& fragment, const LocalWork& work) {

@@ -50,6 +50,7 @@ StateParts<std::span<const float>> state_of(Fragment& fragment);
 StateParts<std::span<float>> state_to_change(Fragment& fragment);
 void write_state(Fragment& fragment, std::span<float> out);
 
+Sketch sketch_of_replica(Fragment& fragment);
 Magnitude update_of(Fragment& fragment, const LocalWork& work);
 
 }  // namespace moshpit

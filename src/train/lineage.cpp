@@ -29,8 +29,7 @@ void Lineage::note_replica(std::span<const float> parameters) {
   movement.now.norm = std::min(movement.now.norm, movement.usual.norm);
 }
 
-bool Lineage::note_movement(std::span<const float> parameters) {
-  const Sketch sketch = sketch_of(parameters);
+bool Lineage::note_movement(const Sketch& sketch) {
   const double moved = distance_between(sketch, provenance_.sketch.value_or(sketch));
   if (!std::isfinite(moved)) return false;
   provenance_.sketch = sketch;

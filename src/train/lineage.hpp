@@ -27,7 +27,7 @@ class Lineage {
   // The replica's parameters were replaced, which is no movement.
   void note_replica(std::span<const float> parameters);
   // Optimizer steps may have moved the replica. False if it is not finite.
-  bool note_movement(std::span<const float> parameters);
+  bool note_movement(const Sketch& sketch);
   // Without replicas, the norm of the parameters shows what a bad update did while nobody looked.
   void note_parameters(Magnitude magnitude) { provenance_.gauges[movement_gauge].now = magnitude; }
   void note_optimizer_settings(std::string settings);

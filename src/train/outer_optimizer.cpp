@@ -1,12 +1,22 @@
 #include "train/outer_optimizer.hpp"
 
+#include <algorithm>
+#include <cmath>
+#include <utility>
 #include <vector>
 
 #include "base/assert.hpp"
 #include "base/chunks.hpp"
+#include "base/norms.hpp"
 #include "train/unshared.hpp"
 
 namespace moshpit {
+namespace {
+
+// Values that stay in the cache from one loop to the next.
+constexpr std::size_t cached_values = 2 * Sketcher::block_size;
+
+}  // namespace
 
 OuterOptimizer::OuterOptimizer(std::span<const float> parameters, double rate, double momentum)
     : anchor_(std::vector<float>(parameters.begin(), parameters.end())),
@@ -17,18 +27,31 @@ OuterOptimizer::OuterOptimizer(std::span<const float> parameters, double rate, d
 OuterOptimizer::OuterOptimizer(std::span<const float> parameters)
     : anchor_(std::vector<float>(parameters.begin(), parameters.end())) {}
 
-std::span<float> OuterOptimizer::anchor_to_change() { return unshared(anchor_); }
+std::span<float> OuterOptimizer::anchor_to_change() {
+  sketch_.reset();
+  return unshared(anchor_);
+}
+
 std::span<float> OuterOptimizer::velocity_to_change() { return unshared(velocity_); }
 
-void OuterOptimizer::change(std::span<const float> parameters, std::span<float> out) const {
+Sketch OuterOptimizer::sketch_of_anchor() const { return sketch_ ? *sketch_ : sketch_of(anchor_); }
+
+double OuterOptimizer::change(std::span<const float> parameters, std::span<float> out) const {
   MOSHPIT_ASSERT(parameters.size() == anchor_.size() && out.size() == anchor_.size());
-  for (std::size_t i = 0; i < anchor_.size(); ++i) out[i] = anchor_[i] - parameters[i];
+  double squares = 0;
+  for (std::size_t begin = 0; begin < out.size(); begin += cached_values) {
+    const std::size_t end = std::min(out.size(), begin + cached_values);
+    for (std::size_t i = begin; i < end; ++i) out[i] = anchor_[i] - parameters[i];
+    const double norm = norm_of(out.subspan(begin, end - begin));
+    squares += norm * norm;
+  }
+  return std::sqrt(squares);
 }
 
 void OuterOptimizer::take(const StepOutcome& outcome, bool lone, std::span<const float> given,
-                          std::span<float> parameters, bool replaces) {
+                          std::span<float> parameters, bool replaces, Values& spare) {
   MOSHPIT_ASSERT(parameters.size() == anchor_.size() && given.size() == anchor_.size());
-  if (velocity_.empty()) return take_plainly(outcome, lone, given, parameters, replaces);
+  if (velocity_.empty()) return take_plainly(outcome, lone, given, parameters, replaces, spare);
   const std::span<float> anchor = anchor_to_change();
   const std::span<float> velocities = velocity_to_change();
   for_each_element(outcome, 0, anchor_.size(), [&](std::size_t i, ChunkOutcome chunk) {
@@ -48,12 +71,16 @@ void OuterOptimizer::take(const StepOutcome& outcome, bool lone, std::span<const
 // lone peer stay as they are, to the bit.
 void OuterOptimizer::take_plainly(const StepOutcome& outcome, bool lone,
                                   std::span<const float> given, std::span<float> parameters,
-                                  bool replaces) {
+                                  bool replaces, Values& spare) {
   const std::span<const float> old = anchor_;
   const std::span<const float> means = outcome.values;
   const float share_of_work = replaces ? 0 : 1;
-  anchor_ = Values::written(old.size(), {}, [&](std::span<float> anchor) {
-    for_each_element(outcome, 0, old.size(), [=](std::size_t i, ChunkOutcome chunk) {
+  const SharedDraft draft(old.size(), std::move(spare));
+  const std::span<float> anchor = draft.part(0, old.size());
+  Sketcher sketcher(old.size());
+  for (std::size_t begin = 0; begin < old.size(); begin += cached_values) {
+    const std::size_t size = std::min(cached_values, old.size() - begin);
+    for_each_element(outcome, begin, size, [=](std::size_t i, ChunkOutcome chunk) {
       const float moved = parameters[i] - old[i];
       if (chunk == ChunkOutcome::kept) {
         const float own = given[i] + moved == 0 ? parameters[i] : old[i] - given[i];
@@ -65,7 +92,10 @@ void OuterOptimizer::take_plainly(const StepOutcome& outcome, bool lone,
       anchor[i] = old[i] - means[i];
       parameters[i] = anchor[i] + work;
     });
-  });
+    sketcher.add(anchor.subspan(begin, size));
+  }
+  sketch_ = sketcher.sketch();
+  spare = std::exchange(anchor_, draft.values());
 }
 
 }  // namespace moshpit

@@ -8,8 +8,10 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <span>
 
+#include "base/provenance.hpp"
 #include "moshpit/peer.hpp"
 
 namespace moshpit {
@@ -23,25 +25,28 @@ class OuterOptimizer {
   // Late peers may hold these. A change then goes into a copy.
   const Values& anchor() const { return anchor_; }
   const Values& velocity() const { return velocity_; }
+  Sketch sketch_of_anchor() const;
   std::span<float> anchor_to_change();
   std::span<float> velocity_to_change();
 
-  // The outer gradient: what local steps have taken away from the anchor.
-  void change(std::span<const float> parameters, std::span<float> out) const;
+  // The outer gradient: what local steps have taken away from the anchor. Returns its norm.
+  double change(std::span<const float> parameters, std::span<float> out) const;
 
   // Takes the mean change of a step to which this peer had `given` its change(), and brings the
   // parameters to the new anchor with the work that is not in it. Of chunks that no round averaged
   // nothing moves, unless `lone`: then this peer's change is the mean. All have the length of the
   // anchor; the first elements of the outcome are the change. If it `replaces`, the work since
-  // then is dropped where the mean contains this peer's change.
+  // then is dropped where the mean contains this peer's change. The new anchor may take the memory
+  // of `spare`, which then gets the old one.
   void take(const StepOutcome& outcome, bool lone, std::span<const float> given,
-            std::span<float> parameters, bool replaces);
+            std::span<float> parameters, bool replaces, Values& spare);
 
  private:
   void take_plainly(const StepOutcome& outcome, bool lone, std::span<const float> given,
-                    std::span<float> parameters, bool replaces);
+                    std::span<float> parameters, bool replaces, Values& spare);
 
   Values anchor_;
+  std::optional<Sketch> sketch_;  // of the anchor, if the pass that wrote it has made one
   Values velocity_;
   double rate_ = 1;
   double momentum_ = 0;

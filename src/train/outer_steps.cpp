@@ -29,6 +29,11 @@ Magnitude OuterSteps::update(const LocalWork& work) {
           std::max(1.0, static_cast<double>(work.batches))};
 }
 
+Magnitude OuterSteps::update(const LocalWork& work, std::span<float> change) {
+  return {outer_.change(model_.parameters, change),
+          std::max(1.0, static_cast<double>(work.batches))};
+}
+
 bool OuterSteps::keeps_finite_state() const { return all_finite(model_.optimizer_state); }
 
 void OuterSteps::write_change(std::span<float> change) { outer_.change(model_.parameters, change); }
@@ -55,7 +60,7 @@ void OuterSteps::take_change(const EndedStep& step) {
   model_.fetch(model_.parameters);
   // Without its work, the peer's parameters are the anchor, and nothing of them is to be kept.
   outer_.take(step.outcome, step.is_lone && step.had_samples, step.given, model_.parameters,
-              replaces_ || !step.keeps_work);
+              replaces_ || !step.keeps_work, *step.spare);
   model_.store(model_.parameters);
 }
 

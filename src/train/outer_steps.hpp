@@ -17,6 +17,8 @@ class OuterSteps {
 
   bool add_batch(double samples);
   Magnitude update(const LocalWork& work);
+  // The same, in one pass with write_change().
+  Magnitude update(const LocalWork& work, std::span<float> change);
   bool keeps_finite_state() const;
   std::span<float> parameters() { return outer_.anchor_to_change(); }
   std::span<float> optimizer_state() { return outer_.velocity_to_change(); }

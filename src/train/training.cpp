@@ -229,15 +229,29 @@ Submission Training::submit(StepUnderWay& step) {
                                    [&](std::span<float> out) { write_state(fragment, out); });
     if (all_finite(state)) submission.state = std::move(state);
   }
+  submission.is_auto_change = is_auto;
   submission.provenance.brings_state = is_needed && !submission.state.empty();
   return submission;
+}
+
+// With an anchor, the same pass writes the contribution.
+Magnitude Training::measure_update(StepUnderWay& step) {
+  Fragment& fragment = fragment_of(step);
+  auto* const outer = std::get_if<OuterSteps>(&fragment.mode);
+  if (outer == nullptr) return update_of(fragment, fragment.waiting);
+  Magnitude update;
+  step.given =
+      Values::written(fragment.ranges[0].size(), std::move(snapshot_),
+                      [&](std::span<float> out) { update = outer->update(fragment.waiting, out); });
+  return update;
 }
 
 // Healthy peers may train different parts of a model, such as different experts. So a fragment's
 // update is judged together with the latest ones of the other fragments. A peer with nothing new
 // repeats its latest norm, which is still a measure for the others.
-Magnitude Training::update_of_model(Fragment& fragment) {
-  const Magnitude own = update_of(fragment, fragment.waiting);
+Magnitude Training::update_of_model(StepUnderWay& step) {
+  Fragment& fragment = fragment_of(step);
+  const Magnitude own = measure_update(step);
   if (fragments_.size() == 1) return own;
   if (own.norm != 0) fragment.update = own;
   Magnitude whole;
@@ -257,17 +271,17 @@ void Training::measure_first_updates() {
 }
 
 // Nothing if a value is not finite.
-std::optional<Provenance> Training::measure(const StepUnderWay& step) {
+std::optional<Provenance> Training::measure(StepUnderWay& step) {
   Fragment& fragment = fragment_of(step);
   const auto [parameters, buffers, optimizer_state] = state_of(fragment);
-  const Magnitude of_update = step.takes_work ? update_of_model(fragment) : Magnitude();
+  const Magnitude of_update = step.takes_work ? update_of_model(step) : Magnitude();
   Magnitude of_estimates;
   if (step.what == Averaged::state || is_check(plan_, step.number)) {
     of_estimates.norm = std::hypot(norm_of(buffers), norm_of(optimizer_state));
   }
   const bool is_finite =
       std::isfinite(of_update.norm) && std::isfinite(of_estimates.norm) &&
-      (!has_replicas() || fragment.lineage.note_movement(parameters)) &&
+      (!has_replicas() || fragment.lineage.note_movement(sketch_of_replica(fragment))) &&
       std::visit([](auto& mode) { return mode.keeps_finite_state(); }, fragment.mode);
   if (!is_finite) return std::nullopt;
   if (const auto* const local = std::get_if<MoshpitSgd>(&fragment.mode)) {
@@ -277,7 +291,7 @@ std::optional<Provenance> Training::measure(const StepUnderWay& step) {
 }
 
 // Makes sure that all that the step is given is finite.
-Provenance Training::inspect(const StepUnderWay& step) {
+Provenance Training::inspect(StepUnderWay& step) {
   Fragment& fragment = fragment_of(step);
   if (fragments_.size() > 1 && fragment.waiting.batches > 0) measure_first_updates();
   fetch_state(fragment.model);
@@ -291,6 +305,7 @@ Provenance Training::inspect(const StepUnderWay& step) {
                  "This peer's parameters or optimizer state became NaN or infinite, so its "
                  "work since the last averaging step was dropped. If this repeats, training has "
                  "diverged: lower the learning rate."});
+  step.given = {};
   discard_work();
   fetch_state(fragment.model);
   const auto state = state_to_change(fragment);
@@ -318,6 +333,7 @@ double Training::weight_of(const StepUnderWay& step) {
 // Where the one before lay, unless somebody still holds that.
 Values Training::contribution(const StepUnderWay& step) {
   Fragment& fragment = fragment_of(step);
+  if (!step.given.empty()) return step.given;
   if (step.repeats && fragments_.size() == 1) return snapshot_;
   if (step.repeats) fetch_state(fragment.model);
   const auto write = [&](std::span<float> out) {

@@ -149,9 +149,10 @@ class Training {
   double part_of_period(const Run& run) const;
 
   void measure_first_updates();
-  Magnitude update_of_model(Fragment& fragment);
-  std::optional<Provenance> measure(const StepUnderWay& step);
-  Provenance inspect(const StepUnderWay& step);
+  Magnitude measure_update(StepUnderWay& step);
+  Magnitude update_of_model(StepUnderWay& step);
+  std::optional<Provenance> measure(StepUnderWay& step);
+  Provenance inspect(StepUnderWay& step);
   Submission submit(StepUnderWay& step);
   double weight_of(const StepUnderWay& step);
   Values contribution(const StepUnderWay& step);
@@ -179,6 +180,7 @@ class Training {
   Warnings warnings_;
   std::deque<StepUnderWay> under_way_;
   Values snapshot_;  // what the latest step that has ended was given
+  Values spare_anchor_;
   std::optional<Values> settled_;
   std::uint64_t steps_begun_;
   std::uint64_t position_ = 0;

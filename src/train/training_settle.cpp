@@ -121,9 +121,10 @@ void Training::apply(const StepUnderWay& step, StepOutcome& outcome) {
   fragment.all_agreed = step.what == Averaged::state && !is_check(plan_, step.number) &&
                         keeps_work && batches_since_ == 0 && replaced_everything(outcome) &&
                         outcome.values.data() == snapshot_.data();
-  const EndedStep ended{outcome,    snapshot_,
-                        is_lone,    step.work.samples > 0,
-                        keeps_work, fragment.all_agreed && review.state.empty()};
+  const EndedStep ended{outcome,       snapshot_,
+                        is_lone,       step.work.samples > 0,
+                        keeps_work,    fragment.all_agreed && review.state.empty(),
+                        &spare_anchor_};
   if (!keeps_work) {
     dropped_ += review.is_outlier && !step.was_discarded ? 1 : 0;
     if (!step.was_discarded) discard_work();

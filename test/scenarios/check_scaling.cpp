@@ -1,9 +1,12 @@
 // Trains in auto mode on 4, 16 and 64 simulated peers. The exit code is 1 unless each larger fleet
 // reaches the final loss of the smallest one sooner; 64 peers may be level with 16.
 //   check_scaling SEED STEPS [--slow-links]
-// The loss is that of the weights that four of the peers train with, not of a mean of all peers.
+// The loss is that of the weights that four of the peers train with, not of a mean of all peers. It
+// swings by a third from second to second, so each figure is the mean of the last five seconds.
 #include <algorithm>
+#include <deque>
 #include <fmt/format.h>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -13,16 +16,23 @@ namespace moshpit::sim {
 namespace {
 
 constexpr std::uint64_t steps_between_losses = 5;
+constexpr std::size_t losses_averaged = 5;
 
-std::vector<double> losses_of(FleetOptions options, std::size_t peers) {
+// They end with the first one that reaches the target.
+std::vector<double> losses_of(FleetOptions options, std::size_t peers, double target) {
   options.speeds.assign(peers, 1);
   const std::uint64_t points = options.steps / steps_between_losses;
   options.steps *= 2;  // so that no closing step is measured
   AutoFleet fleet(options);
-  std::vector<double> losses(points);
-  for (double& loss : losses) {
+  std::vector<double> losses;
+  std::deque<double> recent;
+  while (losses.size() < points && (losses.empty() || losses.back() > target)) {
+    double& loss = recent.emplace_back();
     fleet.run_for(steps_between_losses * FleetOptions::local_step);
     for (std::size_t peer = 0; peer < 4; ++peer) loss += fleet.model(peer).validation_loss() / 4;
+    if (recent.size() > losses_averaged) recent.pop_front();
+    losses.push_back(std::accumulate(recent.begin(), recent.end(), 0.0) /
+                     static_cast<double>(recent.size()));
   }
   fmt::print("{:2} peers on grid {}: loss {:.4f} after {} averaging steps. {}\n", peers,
              fleet.peer(0).participant().averager().grid().text(), losses.back(),
@@ -35,7 +45,7 @@ int check(const FleetOptions& options) {
   double target = 0;
   std::vector<double> times;
   for (const std::size_t peers : {4, 16, 64}) {
-    const std::vector<double> losses = losses_of(options, peers);
+    const std::vector<double> losses = losses_of(options, peers, target);
     if (times.empty()) target = losses.back();
     const auto reached = std::ranges::find_if(losses, [&](double loss) { return loss <= target; });
     const auto points = static_cast<double>(reached - losses.begin() + 1);
