@@ -52,7 +52,10 @@ AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options
     own.plan.grid = Grid::fitting(options.speeds.size(), options.largest_group);  // as min_peers
     own.begins_with_the_run = true;
     if (!trainees_.empty()) own.entrance = {world_.host(0).address()};
-    Host& host = world_.add_host();
+    const bool is_last = machines_.size() == options.speeds.size();
+    const double rate =
+        options.network.bytes_per_second * (is_last ? options.speed_of_last_link : 1);
+    Host& host = world_.add_host({.bytes_per_second_up = rate, .bytes_per_second_down = rate});
     trainees_.push_back(&host.start<Trainee>(host, std::move(own), *machines_.back()));
   }
   world_.run_until([this] { return std::ranges::all_of(trainees_, &Trainee::is_placed); },

@@ -20,6 +20,7 @@ struct FleetOptions {
   std::uint64_t steps = 100;
   std::uint64_t seed = 1;
   NetworkModel network{};
+  double speed_of_last_link = 1;
   std::uint32_t largest_group = 16;
   std::function<void(std::size_t peer, const StepReport&)> on_step{};
 };

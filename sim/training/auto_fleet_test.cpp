@@ -92,10 +92,8 @@ TEST(AutoFleet, AGridWaitsForASlowGroup) {
       in_groups[report.step] += round.view.count() >= 3 ? 1 : 0;
     }
   };
-  AutoFleet fleet(options);
-  fleet.run_for(4s);
-  fleet.world().clog(fleet.world().host(2), 10);
-  fleet.run_for(25s);
+  options.speed_of_last_link = 0.2;
+  AutoFleet(options).run_for(30s);
   for (std::uint64_t step = 3; step <= 12; ++step) EXPECT_EQ(in_groups[step], 2 * 11) << step;
 }
 

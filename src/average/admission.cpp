@@ -242,7 +242,8 @@ WeightedVector Admission::state_to_give(std::size_t elements) const {
   const Values& given = only_buffers_ ? submission_.buffers : submission_.state;
   if (given.empty()) return {std::vector<float>(elements), 0};
   const double weight = verdict_.members[self_].gives_state ? 1 : 0;
-  if (only_buffers_ || given.size() == elements) return {given, weight};
+  const bool lacks_buffers = submission_.is_auto_change && !submission_.buffers.empty();
+  if (only_buffers_ || !lacks_buffers) return {given, weight};
   const auto with_buffers = [&](std::span<float> out) {
     std::ranges::copy(submission_.buffers, std::ranges::copy(given, out.begin()).out);
   };
