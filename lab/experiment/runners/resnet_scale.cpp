@@ -10,6 +10,8 @@ namespace {
 bool is_worth_a_run(Method method, const ResNetExperiment& options) {
   const bool homogeneous = options.cluster == "homogeneous";
   if (method == Method::all_reduce_balanced) return !homogeneous;
+  // One group of 81 takes a quarter of an hour to simulate.
+  if (method == Method::moshpit_auto) return homogeneous || !options.quick;
   if (method == Method::moshpit) return homogeneous || !options.quick;
   return method != Method::moshpit_overlapped || !options.quick;
 }

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <limits>
 
+#include "base/codec_traits.hpp"
 #include "lab/experiment/ring_cost.hpp"
 #include "lab/experiment/training/all_reduce_sgd.hpp"
 
@@ -45,13 +46,17 @@ class CostModel {
       case Method::pair_gossip:
         return at_their_own_pace(delay() + vector());
       case Method::moshpit:
-        return called_by_the_fastest(square_for(cluster_.devices.size()));
+        return called_by_the_fastest(group_round(square_for(cluster_.devices.size())));
       case Method::moshpit_small_overlapped:
         return beside_their_rounds(smallest_groups_for(cluster_.devices.size()));
       case Method::moshpit_overlapped:
         return beside_their_rounds(square_for(cluster_.devices.size()));
       case Method::moshpit_fragments:
         return beside_their_rounds(smallest_groups_for(cluster_.devices.size()), period_);
+      case Method::moshpit_int4:
+        return called_by_the_fastest(int4_step(large_groups_for(cluster_.devices.size())));
+      case Method::moshpit_auto:  // no device waits
+        return cluster_.samples_per_second() / cluster_.charged_batch;
     }
     return 0;
   }
@@ -93,22 +98,30 @@ class CostModel {
     return longest_delay(side) + 2 * (side - 1) / side * vector() / fragments;
   }
 
+  double int4_step(const Grid& grid) const {
+    const auto side = static_cast<double>(grid.side());
+    const double compressed = vector() * bits_per_value(Codec::int4) / bits_per_value(Codec::fp32);
+    return longest_delay(devices()) + grid.dimensions() * 2 * (side - 1) / side * compressed;
+  }
+
   // Whoever is ready first calls the others, which come when their step under way is done.
-  double called_by_the_fastest(const Grid& grid) const {
+  double called_by_the_fastest(double averaging) const {
     const double working = std::max(period_ * fastest_step_, step_);
     double steps = 0;
     for (std::size_t i = 0; i < cluster_.devices.size(); ++i) {
       const double fit = std::floor(working / seconds(cluster_.step_time(i)) + 1e-9);
       steps += std::clamp(fit, 1.0, period_);
     }
-    return steps / (working + group_round(grid));
+    return steps / (working + averaging);
   }
 
-  // They come when a part of their batch is done, and make up to a period beside a round.
+  // They come when a part of their batch is done, and make up to the usual overlap beside a round.
   double beside_their_rounds(const Grid& grid, double fragments = 1) const {
     const double last_comes = (step_ - fastest_step_) / parts_of_a_batch / 2;
+    const double overlap = std::min(std::ceil(period_ / 4), period_ / fragments);
+    const double round = last_comes + group_round(grid, fragments);
     const double cycle =
-        std::max(period_ * fastest_step_, fragments * (last_comes + group_round(grid, fragments)));
+        period_ * fastest_step_ + fragments * std::max(0.0, round - overlap * fastest_step_);
     double sum = 0;
     for (std::size_t i = 0; i < cluster_.devices.size(); ++i) {
       sum += std::min(period_ / cycle, 1 / seconds(cluster_.step_time(i)));

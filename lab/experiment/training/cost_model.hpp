@@ -22,7 +22,9 @@ namespace moshpit {
 //   AD-PSGD           sum over the devices of p / max(p t_i, D + S / b), the latter of active ones
 //   Moshpit SGD       steps / (T + R) with R = H_M D + 2 (M-1)/M S / b and T = max(p t_1, t), t_1
 //                     of the fastest device, and each makes as many of its p steps as fit into T,
-//                     but at least one; overlapped, steps / max(T, R)
+//                     but at least one; overlapped, a quarter of the period hides as much of R
+//     int4            the same without overlap, with R = H_N D + d 2 (M-1)/M (4.25/32) S / b
+//     auto mode       sum over the devices of 1 / t_i
 // Neither who waits in line at a receiver nor who waits for a late neighbour is in it.
 double predicted_samples_per_second(Method method, const Cluster& cluster, std::uint32_t period);
 

@@ -10,6 +10,18 @@
 #include "lab/experiment/training/ring_gossip_sgd.hpp"
 
 namespace moshpit {
+namespace {
+
+MoshpitTraining moshpit_training_for(Method method, TrainingWorld& world) {
+  if (method == Method::moshpit_auto) return MoshpitTraining::in_auto_mode(world);
+  if (method == Method::moshpit_int4) return MoshpitTraining::in_int4(world);
+  const bool streams = method == Method::moshpit_fragments;
+  const bool small = streams || method == Method::moshpit_small_overlapped;
+  const Grid grid = small ? smallest_groups_for(world.size()) : square_for(world.size());
+  return {world, grid, method != Method::moshpit, streams ? world.plan().period : 1};
+}
+
+}  // namespace
 
 const std::array<MethodDescription, method_count> methods{{
     {Method::all_reduce, "ar-sgd", "AR-SGD", false, false, false, true},
@@ -29,6 +41,8 @@ const std::array<MethodDescription, method_count> methods{{
     {Method::moshpit_overlapped, "moshpit-sgd-overlap", "Moshpit SGD, overlap", false, true, true},
     {Method::moshpit_fragments, "moshpit-sgd-fragments", "Moshpit SGD, fragments", false, true,
      true},
+    {Method::moshpit_int4, "moshpit-int4", "Moshpit, int4", false, true, true},
+    {Method::moshpit_auto, "moshpit-auto", "Moshpit, auto mode", false, true, true},
 }};
 
 const MethodDescription& describe(Method method) {
@@ -77,11 +91,10 @@ TrainingResult run_method(Method method, const Cluster& cluster, const TrainingP
     case Method::moshpit:
     case Method::moshpit_small_overlapped:
     case Method::moshpit_overlapped:
-    case Method::moshpit_fragments: {
-      const bool streams = method == Method::moshpit_fragments;
-      const bool small = streams || method == Method::moshpit_small_overlapped;
-      const Grid grid = small ? smallest_groups_for(world.size()) : square_for(world.size());
-      MoshpitTraining training(world, grid, method != Method::moshpit, streams ? plan.period : 1);
+    case Method::moshpit_fragments:
+    case Method::moshpit_int4:
+    case Method::moshpit_auto: {
+      MoshpitTraining training = moshpit_training_for(method, world);
       training.run();
       result.tally = training.tally();
       break;

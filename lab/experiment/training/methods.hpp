@@ -27,6 +27,8 @@ enum class Method : std::uint8_t {
   moshpit_small_overlapped,  // in groups as small as the grid allows
   moshpit_overlapped,
   moshpit_fragments,  // in the smallest groups too: one fragment beside each local step
+  moshpit_int4,       // outer mode: blocking averages of int4 changes
+  moshpit_auto,       // auto mode in one group: it chooses its own period and codec
 };
 
 struct MethodDescription {
@@ -40,7 +42,7 @@ struct MethodDescription {
   bool is_all_reduce = false;  // of all, in every step
 };
 
-constexpr std::size_t method_count = 15;
+constexpr std::size_t method_count = 17;
 extern const std::array<MethodDescription, method_count> methods;
 
 const MethodDescription& describe(Method method);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/assert.hpp"
+#include "base/codec_traits.hpp"
 #include "base/hash.hpp"
 #include "reduce/partition.hpp"
 #include "sim/swarm/trainee.hpp"
@@ -32,32 +33,56 @@ double part_of_largest_slice(double chunks, const Grid& grid) {
   return part / std::ceil(part);
 }
 
-sim::NetworkModel network_of(TrainingWorld& world, const Grid& grid, std::uint32_t fragments) {
-  const Cluster& cluster = world.cluster();
+double fp32_weight(const Cluster& cluster, const RunPlan& plan) {
+  const std::size_t elements = plan.elements / plan.fragments;
+  const auto chunks = static_cast<double>(ChunkLayout(elements).count());
+  const double bytes = static_cast<double>(elements * sizeof(float)) + chunks * frame_overhead;
+  return cluster.vector_bytes / plan.fragments / bytes * part_of_largest_slice(chunks, plan.grid);
+}
+
+// A small fragment has fewer chunks than a large group has members, so a few owners carry most of
+// the traffic. Their links are charged what every link would carry of ResNet-50 in int4, the finest
+// codec of auto mode. Headers do not shrink with the values, so coarser codecs are overcharged,
+// and a state in fp32 is undercharged.
+double int4_weight(const Cluster& cluster, const RunPlan& plan) {
+  constexpr double value_bytes = bits_per_value(Codec::int4) / 8;
+  const ChunkLayout layout(plan.changes / plan.fragments);
+  const auto chunks = static_cast<double>(layout.count());
+  const double members = plan.grid.side();
+  const double owned = std::ceil(chunks / members);
+  const double frames = chunks - owned + owned * (members - 1);
+  const double frame = static_cast<double>(layout.chunk_elements()) * value_bytes + frame_overhead;
+  const double fragment = cluster.vector_bytes / sizeof(float) / plan.fragments * value_bytes;
+  return 2 * (members - 1) / members * fragment / (frames * frame);
+}
+
+sim::NetworkModel network_of(const Cluster& cluster, const RunPlan& plan) {
   sim::NetworkModel model;
   model.latency_min = cluster.latency_min;
   model.latency_max = cluster.latency_max;
   model.bytes_per_second = cluster.bytes_per_second;
   model.frames_flow = true;
-  const std::size_t elements = world.parameters(0).size() / fragments;
-  const auto chunks = static_cast<double>(ChunkLayout(elements).count());
-  const double bytes = static_cast<double>(elements * sizeof(float)) + chunks * frame_overhead;
-  model.bulk_weight =
-      cluster.vector_bytes / fragments / bytes * part_of_largest_slice(chunks, grid);
+  const bool is_fp32 = plan.codec == Codec::fp32;
+  model.bulk_weight = is_fp32 ? fp32_weight(cluster, plan) : int4_weight(cluster, plan);
   return model;
 }
 
+RunPlan default_plan(TrainingWorld& world, TrainingMode mode) {
+  TrainedModel model;
+  model.parameters = world.parameters(0);
+  RunPlan plan = plan_for(model, mode);
+  plan.model = "experiment";
+  return plan;
+}
+
 RunPlan plan_of(TrainingWorld& world, const Grid& grid, bool overlapped, std::uint32_t fragments) {
-  RunPlan plan;
+  RunPlan plan = default_plan(world, TrainingMode::moshpit_sgd);
   plan.grid = grid;
   plan.rounds = world.plan().rounds;
-  plan.model = "experiment";
-  plan.elements = world.parameters(0).size();
   plan.period = world.plan().period;
   plan.slow_momentum = static_cast<double>(world.plan().slow_momentum);
   plan.fragments = fragments;
-  // Until the next averaging step, as SGP, whose push takes a period.
-  plan.overlap = overlapped ? plan.period / fragments : 0;
+  plan.overlap = overlapped ? usual_overlap(plan) : 0;
   return plan;
 }
 
@@ -131,9 +156,35 @@ Grid smallest_groups_for(std::size_t devices) {
   return square_for(devices);
 }
 
+Grid large_groups_for(std::size_t devices) { return Grid::fitting(devices, 32); }
+
+MoshpitTraining::MoshpitTraining(TrainingWorld& world, RunPlan plan)
+    : world_(world), plan_(std::move(plan)) {}
+
+MoshpitTraining::MoshpitTraining(TrainingWorld& world, Grid grid, bool overlapped,
+                                 std::uint32_t fragments)
+    : MoshpitTraining(world, plan_of(world, grid, overlapped, fragments)) {}
+
+MoshpitTraining MoshpitTraining::in_auto_mode(TrainingWorld& world) {
+  RunPlan plan = default_plan(world, TrainingMode::automatic);
+  plan.largest_group = following_group_limit;
+  plan.grid = Grid::fitting(world.size(), plan.largest_group);
+  return {world, std::move(plan)};
+}
+
+MoshpitTraining MoshpitTraining::in_int4(TrainingWorld& world) {
+  RunPlan plan = default_plan(world, TrainingMode::outer);
+  plan.grid = large_groups_for(world.size());
+  plan.codec = Codec::int4;
+  plan.period = world.plan().period;
+  plan.outer_rate = 1;
+  plan.outer_momentum = static_cast<double>(world.plan().slow_momentum);
+  return {world, std::move(plan)};
+}
+
 void MoshpitTraining::run() {
   std::vector<std::unique_ptr<DeviceStudy>> studies;  // they outlive the world of the trainees
-  sim::World swarm(world_.plan().seed, network_of(world_, grid_, fragments_));
+  sim::World swarm(world_.plan().seed, network_of(world_.cluster(), plan_));
   const RunId id{Hasher().add(as_bytes("experiment")).add(world_.plan().seed).digest()};
   std::vector<sim::Trainee*> trainees;
   for (std::size_t i = 0; i < world_.size(); ++i) {
@@ -141,7 +192,7 @@ void MoshpitTraining::run() {
     studies.push_back(std::make_unique<DeviceStudy>(swarm, world_, i, tally_));
     sim::TraineeOptions options;
     options.membership = {id, to_bytes("the secret of the run"), false};
-    options.plan = plan_of(world_, grid_, overlapped_, fragments_);
+    options.plan = plan_;
     if (i > 0) options.entrance = {swarm.host(0).address()};
     options.place = i;
     trainees.push_back(&host.start<sim::Trainee>(host, std::move(options), *studies[i]));

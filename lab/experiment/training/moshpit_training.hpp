@@ -12,6 +12,7 @@
 
 #include "lab/experiment/training/training_world.hpp"
 #include "moshpit/grid.hpp"
+#include "moshpit/run_plan.hpp"
 
 namespace moshpit {
 
@@ -27,22 +28,27 @@ struct AveragingTally {
 
 class MoshpitTraining {
  public:
-  // Overlapped, local steps go on beside an averaging step, as many as RunPlan::overlap has;
+  // Overlapped, local steps go on beside an averaging step, as many as usual_overlap() says;
   // otherwise they wait for it. With fragments, an average replaces those steps.
   // Requires: at most as many fragments as the period has steps.
   MoshpitTraining(TrainingWorld& world, Grid grid, bool overlapped = true,
-                  std::uint32_t fragments = 1)
-      : world_(world), grid_(grid), overlapped_(overlapped), fragments_(fragments) {}
+                  std::uint32_t fragments = 1);
+  // Outer mode without overlap. The world's slow momentum is the outer momentum, and a step has a
+  // round for each dimension of large_groups_for().
+  static MoshpitTraining in_int4(TrainingWorld& world);
+  // In one group, up to following_group_limit devices. It ignores the world's period, rounds and
+  // slow momentum.
+  static MoshpitTraining in_auto_mode(TrainingWorld& world);
 
   void run();
 
   const AveragingTally& tally() const { return tally_; }
 
  private:
+  MoshpitTraining(TrainingWorld& world, RunPlan plan);
+
   TrainingWorld& world_;
-  Grid grid_;
-  bool overlapped_;
-  std::uint32_t fragments_;
+  RunPlan plan_;
   AveragingTally tally_;
 };
 
@@ -51,5 +57,7 @@ Grid square_for(std::size_t devices);
 // The full grid with the smallest groups: 3x3x3x3 for 81. The square if there is none with more
 // than two dimensions.
 Grid smallest_groups_for(std::size_t devices);
+// One group for 16 or 27, and 9x9 for 81: no cluster of the experiment leaves holes in it.
+Grid large_groups_for(std::size_t devices);
 
 }  // namespace moshpit

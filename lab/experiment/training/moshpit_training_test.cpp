@@ -50,6 +50,25 @@ TEST(MoshpitTraining, ASmallVectorTakesAsLongAsTheOneItStandsFor) {
   EXPECT_NEAR(mean, 4.0 / 3, 0.05);
 }
 
+// Of the two-block ResNet, where headers are more than a third of a frame.
+TEST(MoshpitTraining, ASmallInt4VectorTakesAsLongAsTheOneItStandsFor) {
+  TestTraining test(16, only_averaging(2), 13'728);
+  for (Device& device : test.cluster.devices) device.samples_per_second = 1;
+  test.cluster.round_delay = Duration{0};
+  MoshpitTraining training = MoshpitTraining::in_int4(test.world);
+  training.run();
+  const double mean = training.tally().seconds / static_cast<double>(training.tally().steps);
+  EXPECT_NEAR(mean, 2.0 * 15 / 16 * 4.25 / 32, 0.05);
+}
+
+TEST(MoshpitTraining, AutoModeAveragesInOneGroup) {
+  TestTraining test(18, only_averaging(2), 4096);
+  MoshpitTraining training = MoshpitTraining::in_auto_mode(test.world);
+  training.run();
+  EXPECT_EQ(training.tally().rounds_failed, 0u);
+  EXPECT_GT(training.tally().members, 17 * training.tally().rounds_averaged);
+}
+
 TEST(MoshpitTraining, LocalStepsWaitForAnAveragingStepUnlessTheyOverlap) {
   double took[2];
   for (const bool overlapped : {false, true}) {
@@ -60,8 +79,8 @@ TEST(MoshpitTraining, LocalStepsWaitForAnAveragingStepUnlessTheyOverlap) {
     MoshpitTraining(test.world, square_for(test.world.size()), overlapped).run();
     took[overlapped ? 1 : 0] = std::move(test.world).finish().points.back().seconds;
   }
-  // 64 steps of 1 s each; blocking, 32 averages of 1.4 s and more between them.
-  EXPECT_NEAR(took[1], 64, 3);
+  // 64 steps of 1 s each, and 32 averages of 1.4 s and more. The overlap hides one step of each.
+  EXPECT_NEAR(took[0] - took[1], 32, 4);
   EXPECT_GT(took[0], 64 + 32 * 1.3);
   EXPECT_LT(took[0], 64 + 32 * 2.0);
 }

@@ -28,7 +28,7 @@ double mean_final(const Results& results) {
 std::vector<RunChoice> grid_of(const StudyPlan& plan, Method method, const std::string& cluster) {
   std::vector<RunChoice> grid;
   for (const float rate : plan.rates) {
-    if (!describe(method).averages_parameters) {
+    if (!describe(method).averages_parameters || method == Method::moshpit_auto) {
       grid.push_back({method, cluster, 1, rate});
       continue;
     }

@@ -8,6 +8,7 @@
 //    the main target, a few seeds. The best is that which comes to it with the most of them; of
 //    those, one that ends half a point below AR-SGD or higher; of those, the first. Where none
 //    comes to it, the one with the highest final accuracy. With fragments the periods are doubled.
+//    Auto mode has only a rate to choose.
 // 3. Every method as chosen: all seeds, and with devices of other speeds.
 //
 // Seeds that choose measure nothing: a choice that they were lucky with has to hold with others.

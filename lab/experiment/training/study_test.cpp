@@ -65,16 +65,20 @@ TEST(Study, SetsTheTargetByAllReduceOnTheHomogeneousCluster) {
   EXPECT_EQ(played.outcome->speeds[0].over_all_reduce(0), std::nullopt);
 }
 
+bool has_a_period(Method method) {
+  return describe(method).averages_parameters && method != Method::moshpit_auto;
+}
+
 TEST(Study, ChoosesForEachMethodByTheSameRule) {
   const Played played = play([](const RunChoice& choice) {
-    const bool has_more = describe(choice.method).averages_parameters;
+    const bool has_more = has_a_period(choice.method);
     const bool good =
         choice.rate == 0.2f && (!has_more || (choice.period >= 4 && choice.slow_momentum > 0));
     return result_after(good ? 10 : 20);
   });
   for (const MethodOutcome& method : played.outcome->speeds[0].methods) {
     EXPECT_EQ(method.rate, 0.2f) << describe(method.method).word;
-    const bool has_more = describe(method.method).averages_parameters;
+    const bool has_more = has_a_period(method.method);
     const std::uint32_t longest = method.method == Method::moshpit_fragments ? 8 : 4;
     EXPECT_EQ(method.period, has_more ? longest : 1u);
     EXPECT_EQ(method.slow_momentum, has_more ? 0.5f : 0);
@@ -88,7 +92,8 @@ TEST(Study, ChoosesForEachMethodByTheSameRule) {
       return choice.method == method.method && choice.seed > 1000 &&
              choice.cluster == (has_more ? "small" : "test");
     });
-    EXPECT_EQ(tried, has_more ? 16 : 4);  // all come to the target, and are looked at again
+    // All come to the target, and are looked at again.
+    EXPECT_EQ(tried, has_a_period(method.method) ? 16 : 4);
   }
 }
 
