@@ -106,7 +106,7 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   note_warnings(group);
 }
 
-// A residual is a part of the model's movement, whatever the weights were then. With its old weight,
+// A residual is a part of the model's movement, whatever the weights were. With its old weight,
 // that of a long period would be multiplied in the short one that follows.
 void Admission::carry_residuals(WeightedVector& vector) const {
   double total = 0;
@@ -269,8 +269,8 @@ Review Admission::review() const {
                     steps_behind(after.work, before.work, after.step_work) > 0;
   // A broken replica falls behind in work, so it cannot win when its steps look normal again.
   if (!has_broken_replica || !review.state.empty()) review.samples = after.weight * contributors_;
-  // On a larger grid, other groups may still need the state, until the next check. In auto mode they
-  // have got it in this step too.
+  // On a larger grid, other groups may still need the state, until the next check. In auto mode
+  // they have got it in this step too.
   const bool all_have_it = (rules_.grid_dimensions == 1 || after.tempo) && !review.state.empty();
   const bool keeps_offering = after.brings_state && !after.is_check && !after.tempo;
   review.needs_state = (after.saw_apart || keeps_offering) && !all_have_it;

@@ -1,7 +1,7 @@
 // Averager: this peer's averaging steps. A step is d rounds; a round is: stand under the grid key,
 // find a group, take the digit for the next key, average (the paper's algorithm 1). The grid is
-// chosen for each step (grid_choice.hpp). One thread: the loop's. One step at a time, except that in
-// a kept group the next one may begin during the all-reduce (step_gate.hpp).
+// chosen for each step (grid_choice.hpp). One thread: the loop's. One step at a time, except that
+// in a kept group the next one may begin during the all-reduce (step_gate.hpp).
 //
 // The next key is known as soon as a group stands, so a peer stands under it while it still
 // averages: when the next round begins, everybody knows whom to expect.

@@ -146,15 +146,15 @@ std::string Matchmaking::explain() const {
 // --- late rounds ---
 
 // Each report covers the time until the next one has spread, or this peer's next key has.
+// Cancelled when the search ends.
 Task<> Matchmaking::report_delays() {
   const Duration spreading = least_delay + 2 * network_.usual_round_trip();
-  co_await network_.loop().sleep_for(spreading);
-  for (Duration wait = 2 * spreading; wait <= RoundLate::longest;) {
-    const bool is_late = searching() && maker_->misses_somebody();
-    if (is_late) hear(network_.id(), RoundLate{maker_->search().time, wait});
-    const Duration pause = is_late ? wait - spreading : spreading;
-    if (is_late) wait += wait / 3;
-    co_await network_.loop().sleep_for(pause);
+  do {
+    co_await network_.loop().sleep_for(spreading);
+  } while (!maker_->misses_somebody());
+  for (Duration wait = 2 * spreading; wait <= RoundLate::longest; wait += wait / 3) {
+    hear(network_.id(), RoundLate{maker_->search().time, wait});
+    co_await network_.loop().sleep_for(wait - spreading);
   }
 }
 

@@ -14,6 +14,10 @@ namespace {
 constexpr double least_share_of_samples = 0.1;
 // Before a peer's first average. By then the others have updates to compare its own with.
 constexpr std::uint64_t first_steps = 3;
+// A mean of many peers has less noise than a local step, and allows a somewhat longer step.
+constexpr double lead_of_a_crowd = 0.125;
+// The lead acts as a momentum, and a larger one would oscillate.
+constexpr double largest_lead = 0.5;
 
 }  // namespace
 
@@ -75,7 +79,7 @@ FragmentSet AutoTraining::fragments_due(Time now) const {
   for (std::uint32_t ahead = 1; ahead <= plan_.fragments; ++ahead) {
     const std::uint32_t fragment = (latest_fragment_ + ahead) % plan_.fragments;
     start = std::max({start, now, earliest_turn(fragment)});
-    const bool is_near = start <= horizon || !turns_[fragment].had_work;
+    const bool is_near = start <= horizon || turns_[fragment].steps == 0;
     // While a step is late, its fragment is handed over again, ever less often.
     due[fragment] =
         is_near && 3 * shadow_.steps_ahead(fragment) > shadow_.steps_handed_over(fragment);
@@ -148,7 +152,7 @@ double AutoTraining::samples_until(Time now) const {
 
 LocalWork AutoTraining::take_work(std::uint32_t fragment, Time now) {
   const std::uint64_t steps = shadow_.take_steps(fragment);
-  const Turn turn{now, local_steps_, samples_until(now), steps > 0};
+  const Turn turn{now, local_steps_, samples_until(now), steps};
   const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
   local_steps_given_ = std::max(local_steps_given_, local_steps_ - shadow_.steps_ahead(fragment));
   return {std::max(samples, least_share_of_samples * latest_batch_ * static_cast<double>(steps)),
@@ -182,10 +186,23 @@ StepRequest AutoTraining::begin(const Run& run) {
   return request;
 }
 
+// Returns EndedStep::lead. Dropping late work would lower the learning rate, so as many steps are
+// made up for at the pace of the mean, which has less noise.
+double AutoTraining::expect_average(std::uint32_t fragment, const StepOutcome& outcome) {
+  const Turn& turn = turns_[fragment];
+  const double all = outcome.review->samples;
+  const bool is_shared = turn.steps > 0 && contains_all_of_mine(outcome) && all > turn.weight;
+  const double share_of_others = is_shared ? 1 - turn.weight / all : 0;
+  shadow_.expect_average(fragment, share_of_others);
+  if (!is_shared) return 0;
+  const double dropped = shadow_.take_steps_dropped(fragment) / static_cast<double>(turn.steps);
+  return std::min(largest_lead, dropped + lead_of_a_crowd * share_of_others);
+}
+
 void AutoTraining::settle(StepOutcome outcome, Duration computing) {
   const std::uint32_t fragment = under_way_.front();
   under_way_.pop_front();
-  const Turn& turn = turns_[fragment];
+  double lead = 0;
   can_overlap_ = outcome.review && outcome.review->can_overlap;
   if (!outcome.report.rounds.empty()) {
     const Review& review = *outcome.review;
@@ -198,12 +215,10 @@ void AutoTraining::settle(StepOutcome outcome, Duration computing) {
       meter_.step_ended(outcome, computing);
     }
     if (!replaced_nothing(outcome) || !review.state.empty()) {
-      const bool has_own_work = turn.had_work && contains_all_of_mine(outcome);
-      const bool is_shared = has_own_work && review.samples > turn.weight;
-      shadow_.expect_average(fragment, is_shared ? 1 - turn.weight / review.samples : 0);
+      lead = expect_average(fragment, outcome);
     }
   }
-  training_.settle(std::move(outcome));
+  training_.settle(std::move(outcome), lead);
   shadow_.follow_discard();
   if (is_last(training_.position())) hurry();
 }
@@ -217,7 +232,9 @@ void AutoTraining::prepare_closing() {
   exchange_all();
   for (std::uint32_t fragment = 0; fragment < plan_.fragments; ++fragment) {
     const std::uint64_t steps = shadow_.take_steps(fragment);
-    training_.add_work(fragment, {latest_batch_ * static_cast<double>(steps), steps});
+    // Without a weight, the residual would not be sent.
+    training_.add_work(fragment,
+                       {latest_batch_ * std::max(1.0, static_cast<double>(steps)), steps});
   }
   local_steps_given_ = local_steps_;
   if (agreed_ && is_last(agreed_->position)) training_.skip_to_last_step();

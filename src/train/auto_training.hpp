@@ -73,7 +73,7 @@ class AutoTraining {
     Time began{};
     std::uint64_t local_steps = 0;  // of this peer until then
     double samples = 0;             // likewise: samples_until()
-    bool had_work = false;
+    std::uint64_t steps = 0;        // in its contribution
     double weight = 0;
   };
 
@@ -85,6 +85,7 @@ class AutoTraining {
   Time earliest_turn(std::uint32_t fragment) const;
   FragmentSet fragments_due(Time now) const;
   double samples_until(Time now) const;
+  double expect_average(std::uint32_t fragment, const StepOutcome& outcome);
   LocalWork take_work(std::uint32_t fragment, Time now);
 
   RunPlan plan_;

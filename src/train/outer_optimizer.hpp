@@ -13,6 +13,7 @@
 
 #include "base/provenance.hpp"
 #include "moshpit/peer.hpp"
+#include "train/mode.hpp"
 
 namespace moshpit {
 
@@ -32,18 +33,14 @@ class OuterOptimizer {
   // The outer gradient: what local steps have taken away from the anchor. Returns its norm.
   double change(std::span<const float> parameters, std::span<float> out) const;
 
-  // Takes the mean change of a step to which this peer had `given` its change(), and brings the
+  // Takes the mean change of a step to which this peer had given its change(), and brings the
   // parameters to the new anchor with the work that is not in it. Of chunks that no round averaged
-  // nothing moves, unless `lone`: then this peer's change is the mean. All have the length of the
-  // anchor; the first elements of the outcome are the change. If it `replaces`, the work since
-  // then is dropped where the mean contains this peer's change. The new anchor may take the memory
-  // of `spare`, which then gets the old one.
-  void take(const StepOutcome& outcome, bool lone, std::span<const float> given,
-            std::span<float> parameters, bool replaces, Values& spare);
+  // nothing moves, unless the peer was alone: then its change is the mean. If it `replaces`, the
+  // work since then is dropped where the mean contains this peer's change.
+  void take(const EndedStep& step, std::span<float> parameters, bool replaces);
 
  private:
-  void take_plainly(const StepOutcome& outcome, bool lone, std::span<const float> given,
-                    std::span<float> parameters, bool replaces, Values& spare);
+  void take_plainly(const EndedStep& step, std::span<float> parameters, bool replaces);
 
   Values anchor_;
   std::optional<Sketch> sketch_;  // of the anchor, if the pass that wrote it has made one

@@ -59,8 +59,7 @@ void OuterSteps::take_parameters(const EndedStep& step) {
 void OuterSteps::take_change(const EndedStep& step) {
   model_.fetch(model_.parameters);
   // Without its work, the peer's parameters are the anchor, and nothing of them is to be kept.
-  outer_.take(step.outcome, step.is_lone && step.had_samples, step.given, model_.parameters,
-              replaces_ || !step.keeps_work, *step.spare);
+  outer_.take(step, model_.parameters, replaces_ || !step.keeps_work);
   model_.store(model_.parameters);
 }
 

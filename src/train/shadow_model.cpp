@@ -102,6 +102,10 @@ std::uint64_t ShadowModel::take_steps(std::uint32_t fragment) {
   return std::exchange(parts_[fragment].steps_handed_over, 0);
 }
 
+double ShadowModel::take_steps_dropped(std::uint32_t fragment) {
+  return std::exchange(parts_[fragment].steps_dropped, 0);
+}
+
 void ShadowModel::repair_buffers() {
   model_.fetch(model_.statistics);
   if (finite_buffers_.repair()) model_.store(model_.statistics);
@@ -154,6 +158,7 @@ bool ShadowModel::merge(Part& part, const Pieces& pieces, bool hands_over) {
     if (hands_over) std::ranges::copy(own, &parameters_[at]);
   });
   if (std::exchange(part.replaces, false)) part.steps_ahead = 0;
+  if (had_news) part.steps_dropped += (1 - share) * static_cast<double>(part.steps_ahead);
   if (hands_over) part.steps_handed_over += std::exchange(part.steps_ahead, 0);
   std::vector<float> spare = std::exchange(part.before, {});
   if (!spare.empty() && spares_.size() < most_spares) spares_.push_back(std::move(spare));

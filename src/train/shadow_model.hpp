@@ -52,7 +52,9 @@ class ShadowModel {
     return parts_[fragment].steps_handed_over;
   }
   std::uint64_t take_steps(std::uint32_t fragment);
-  // Those that the shadow lacks.
+  // How many steps' worth of late work exchanges have dropped since the last call.
+  double take_steps_dropped(std::uint32_t fragment);
+  // The local steps that the shadow lacks.
   std::uint64_t steps_ahead(std::uint32_t fragment) const { return parts_[fragment].steps_ahead; }
 
  private:
@@ -62,6 +64,7 @@ class ShadowModel {
     Range range;
     std::vector<float> before{};  // the shadow without the averages that the model lacks, if any
     double share_of_others = 0;
+    double steps_dropped = 0;
     bool replaces = false;
     bool is_held = false;
     std::uint64_t steps_ahead = 0;

@@ -70,8 +70,8 @@ class Training {
   // added up. Not where the gradients themselves are averaged, nor where nobody works beside a
   // step.
   bool goes_on_within_batch() const { return makes_local_steps() && plan_.overlap > 0; }
-  // Requires: an outcome with rounds has a review.
-  void settle(StepOutcome outcome);
+  // Requires: an outcome with rounds has a review. `lead`: as in EndedStep.
+  void settle(StepOutcome outcome, double lead = 0);
   // The step will have no outcome: its work counts again.
   void abandon();
 
@@ -163,7 +163,7 @@ class Training {
   void fill_offer(Fragment& fragment);
 
   StepUnderWay end_oldest_step();
-  void apply(const StepUnderWay& step, StepOutcome& outcome);
+  void apply(const StepUnderWay& step, StepOutcome& outcome, double lead);
   void count_lacking(const StepUnderWay& step, std::uint64_t before, bool is_common);
   void keep_settled(const StepUnderWay& step, StepOutcome& outcome);
   void warn_if_late(const StepUnderWay& step);

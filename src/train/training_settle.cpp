@@ -30,7 +30,7 @@ StepUnderWay Training::end_oldest_step() {
 }
 
 // The step is over also if the caller's optimizer throws.
-void Training::settle(StepOutcome outcome) {
+void Training::settle(StepOutcome outcome, double lead) {
   MOSHPIT_ASSERT(is_under_way());
   if (outcome.report.rounds.empty()) return abandon();
   MOSHPIT_ASSERT(outcome.review);
@@ -45,7 +45,7 @@ void Training::settle(StepOutcome outcome) {
   if (step.what == Averaged::state && !review.buffers.empty()) {
     outcome.values = overwritten(outcome.values, fragment.ranges[0].size(), review.buffers);
   }
-  apply(step, outcome);
+  apply(step, outcome, lead);
   // Its memory would serve the next step only if that is of the same kind.
   if (averaged_at(plan_, steps_begun_ + 1) != step.what) snapshot_ = {};
   if (fragment.lineage.standing() == Standing::newcomer) {
@@ -109,7 +109,7 @@ void Training::keep_settled(const StepUnderWay& step, StepOutcome& outcome) {
   }
 }
 
-void Training::apply(const StepUnderWay& step, StepOutcome& outcome) {
+void Training::apply(const StepUnderWay& step, StepOutcome& outcome, double lead) {
   Fragment& fragment = fragment_of(step);
   Lineage& lineage = fragment.lineage;
   const Review& review = *outcome.review;
@@ -121,10 +121,10 @@ void Training::apply(const StepUnderWay& step, StepOutcome& outcome) {
   fragment.all_agreed = step.what == Averaged::state && !is_check(plan_, step.number) &&
                         keeps_work && batches_since_ == 0 && replaced_everything(outcome) &&
                         outcome.values.data() == snapshot_.data();
-  const EndedStep ended{outcome,       snapshot_,
-                        is_lone,       step.work.samples > 0,
-                        keeps_work,    fragment.all_agreed && review.state.empty(),
-                        &spare_anchor_};
+  const EndedStep ended{outcome,    snapshot_,
+                        is_lone,    step.work.samples > 0,
+                        keeps_work, fragment.all_agreed && review.state.empty(),
+                        lead,       &spare_anchor_};
   if (!keeps_work) {
     dropped_ += review.is_outlier && !step.was_discarded ? 1 : 0;
     if (!step.was_discarded) discard_work();
