@@ -71,6 +71,11 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   moshpit_sweep(training check_training ${next_training_seed} ${more_training_seeds})
   add_test(NAME training_checker_in_auto_mode COMMAND check_training --auto 1 ${training_seeds})
   set_tests_properties(training_checker_in_auto_mode PROPERTIES TIMEOUT ${patience})
+  moshpit_sweep(auto_training check_training --auto ${next_training_seed} ${more_training_seeds})
+  # A join, a grid on slow links, a group without weight, and a renewal that arrives late.
+  foreach(seed 278 344 951 1481)
+    moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2)
+  endforeach()
   add_test(NAME training_checker_on_a_grid COMMAND check_training 1 6 20)
   set_tests_properties(training_checker_on_a_grid PROPERTIES TIMEOUT ${patience})
 

@@ -12,7 +12,8 @@ void KeptGroup::begin(RoundTime time, const Contact& self, RenewalTerms terms,
   linked_ = std::move(linked);
   phase_ = Phase::waiting;
   renewed_.reset();
-  if (!can_renew(self)) return give_up();
+  has_given_terms_ = can_renew(self);
+  if (!has_given_terms_) return give_up();
   const Renewal to_members{Renewal::Kind::terms, time_, group_->id, {own_}};
   const Renewal to_others{Renewal::Kind::apart, time_};
   for (const PeerId& peer : linked_) {

@@ -45,6 +45,8 @@ class KeptGroup {
   // Whether the next round will try to renew the group, as far as is known.
   bool is_intact() const { return is_intact_; }
   bool is_waiting() const { return phase_ == Phase::waiting; }
+  // In the latest round. Others may then have renewed the group with this peer in it.
+  bool has_given_terms() const { return has_given_terms_; }
   // Until keep(). It can still appear after give_up().
   const std::optional<Group>& renewed() const { return renewed_; }
   // Whom ordinary matchmaking should wait for: the peers that are known to be averaging.
@@ -81,6 +83,7 @@ class KeptGroup {
   RoundTime time_;
   Phase phase_ = Phase::settled;
   RenewalTerms own_;
+  bool has_given_terms_ = false;
   std::vector<PeerId> linked_;
   RoundId previous_round_;  // before that of group_
   std::optional<Group> renewed_;

@@ -83,9 +83,10 @@ void Matchmaking::begin(const Search& search, Scope& scope) {
   if (is_outdated(search)) maker_->hurry(now());
 }
 
-// Groups of the next step wait for busy peers, so only a later one is a reason to hurry.
+// Groups of the next step wait for busy peers, so only a later one is a reason to hurry. A
+// kept group may begin that step before its renewal has reached this peer.
 bool Matchmaking::is_outdated(const Search& search) const {
-  const bool is_awaited = search.awaits_busy && !search.keeps_group;
+  const bool is_awaited = search.awaits_busy && (!search.keeps_group || kept_.has_given_terms());
   return search.time.step + (is_awaited ? 1 : 0) < newest_step_seen();
 }
 
