@@ -12,9 +12,8 @@ import tempfile
 import time
 import timeit
 
-import torch
-
 import moshpit
+import torch
 
 PEERS, STEP_SECONDS, WARM_UP = 4, 0.4, 10
 

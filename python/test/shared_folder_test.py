@@ -64,7 +64,7 @@ class SharedFolder(unittest.TestCase):
         both[0].kill()  # whichever began the run
         third = self.start(folder)
         self.assertGreater(self.step_of(third, 2), together)
-        while newest_checkpoint(folder) <= together[0]:
+        while newest_checkpoint(folder) <= max(together[0], 20):  # the line needs 14 batches
             time.sleep(0.1)
         for one in (both[1], third):
             one.kill()
