@@ -66,7 +66,9 @@ Task<> AutoTrainee::average() {
 Task<> AutoTrainee::make_step(StepRequest request, std::optional<StepOutcome>& outcome) {
   study_.handed_over(request);
   const Duration delay = study_.delay();
-  if (delay > Duration{0}) co_await loop_.sleep_for(delay);
+  // Steps reach the loop in their order, as they do from a thread.
+  arrives_ = std::max(arrives_ + Duration{1}, loop_.now() + delay);
+  if (delay > Duration{0}) co_await loop_.sleep_until(arrives_);
   auto ended = co_await participant_.average(std::move(request));
   outcome = std::move(ended);
   bell_.set();

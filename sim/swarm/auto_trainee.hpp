@@ -39,6 +39,7 @@ class AutoTrainee {
   Settled on_settled_;
   AutoTraining machine_;
   std::deque<std::optional<StepOutcome>> steps_;  // under way, oldest first
+  Time arrives_{};                                // the latest of them
   Event bell_;
   Event settled_;
 };
