@@ -22,11 +22,18 @@ constexpr double remembered = 0.9;
 }  // namespace
 
 void ProgressBoard::hear(const PeerId& peer, const WorkDone& work, Time now) {
+  if (peer == self_) note_own_batch(work);
   const auto [known, is_new] = heard_.try_emplace(peer, Heard{work, now});
   Heard& heard = known->second;
   if (is_new || heard.work == work) return;
   // Whoever hands over its work tells of it soon after the last batch.
   heard = Heard{work, now, std::clamp(now - heard.at, heard.pause / 2, longest_pause)};
+}
+
+void ProgressBoard::note_own_batch(const WorkDone& work) {
+  const auto before = heard_.find(self_);
+  if (before == heard_.end() || work.samples <= before->second.work.samples) return;
+  own_batch_ = work.samples - before->second.work.samples;
 }
 
 void ProgressBoard::begin(Time now) {
@@ -57,13 +64,18 @@ ProgressBoard::Estimate ProgressBoard::estimate(std::uint64_t step, Time now) co
     }
   }
   all.samples = rest + most + own_guess;
-  all.confirmed = rest + std::min(rest, most);
+  // The others finish the batches that they are in. Without this half of one, a target of one batch
+  // each would be missed by a hair half of the time.
+  all.confirmed = rest + std::min(rest, most) + std::min(own_batch_, most) / 2;
   return all;
 }
 
 double ProgressBoard::done_by(const Heard& heard, std::uint64_t step, Time now) const {
   const bool of_this_step = heard.work.step >= step;
-  const Time from = of_this_step ? heard.at : std::max(heard.at, began_);
+  // A record is often read long after it was made. Unless it counts work of this step, that work
+  // began when the last step ended.
+  const bool has_count = of_this_step && heard.work.samples > 0;
+  const Time from = has_count || began_ == Time{} ? heard.at : began_;
   const double since = heard.work.samples_per_second * seconds(now - from);
   return of_this_step ? heard.work.samples + since : since;
 }

@@ -63,10 +63,12 @@ class ProgressBoard {
     Time at{};
     Duration pause{0};  // before it told something new, lately at the longest
   };
+  void note_own_batch(const WorkDone& work);
   double done_by(const Heard& heard, std::uint64_t step, Time now) const;
 
   double target_;
   PeerId self_;
+  double own_batch_ = 0;  // samples
   Time began_{};
   std::map<PeerId, Heard> heard_;
 };

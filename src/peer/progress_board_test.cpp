@@ -104,6 +104,15 @@ TEST(ProgressBoard, NobodyEndsABatchByItsOwnWordAlone) {
   EXPECT_TRUE(board.estimate(4, start + 5s).reached()) << "it is believed half of the batch";
 }
 
+TEST(ProgressBoard, BatchesThatAreNearlyDoneCount) {
+  ProgressBoard board(32, self);
+  board.hear(self, WorkDone{4, 0, 80}, start);
+  for (const int other : {1, 2, 3}) board.hear(peer(other), WorkDone{4, 0, 80}, start);
+  board.hear(self, WorkDone{4, 8, 80}, start + 50ms);
+  EXPECT_FALSE(board.estimate(4, start + 50ms).reached());
+  EXPECT_TRUE(board.estimate(4, start + 95ms).reached());
+}
+
 TEST(ProgressBoard, WhoDoesMostOfABatchKnowsWhenItIsMade) {
   ProgressBoard board(1000, self);
   board.hear(self, WorkDone{4, 900, 0}, start);
