@@ -8,6 +8,7 @@
 #include "wire/provenance_messages.hpp"
 #include "wire/reduce_messages.hpp"
 #include "wire/relay_packet.hpp"
+#include "wire/replica_messages.hpp"
 #include "wire/shape_messages.hpp"
 #include "wire/train_messages.hpp"
 
@@ -148,6 +149,9 @@ Parsers message_parsers() {
       family("relay header", decode_relay_header, RelayHeader{RelayKind::bulk, peer, 1, 2, 3}),
       family("tunnel proof", decode_tunnel_proof, TunnelProof{note, note}),
       family("helper guests", decode_helper_guests, HelperGuests{{peer}}),
+      family("replica question", decode_replica_question, ReplicaQuestion{{}, 1, 2, {3}, note}),
+      family("replica head", decode_replica_head, ReplicaHead{1, 2, {3}, 4, 5, {6}, Provenance()}),
+      family("piece update", decode_piece_update, PieceUpdate{1, note, {{2, Codec::int1, note}}}),
   };
 }
 

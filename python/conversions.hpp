@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <map>
 #include <pybind11/numpy.h>
 #include <pybind11/pybind11.h>
 #include <pybind11/stl.h>
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "moshpit/goodput.hpp"
 #include "moshpit/moshpit.hpp"
 
 namespace moshpit {
@@ -120,6 +122,13 @@ T named(std::string_view word) {
   for (const auto name : names) choice += (choice.empty() ? "'" : ", '") + std::string(name) + "'";
   raise(Error(ErrorCode::invalid_argument,
               "'" + std::string(word) + "' is not a valid choice: use one of " + choice + "."));
+}
+
+inline std::map<std::string, double> by_name(const TimeUse& use) {
+  std::map<std::string, double> all;
+  for (std::size_t i = 0; i < use.seconds.size(); ++i)
+    all.emplace(TimeUse::names[i], use.seconds[i]);
+  return all;
 }
 
 }  // namespace moshpit

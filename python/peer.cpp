@@ -221,6 +221,8 @@ void add_standings(py::module_& module) {
       .def_readonly("connected", &Snapshot::connected, "The ids of the connected peers.")
       .def_readonly("waiting_for", &Snapshot::waiting_for,
                     "A message that says what this peer is waiting for.")
+      .def_readonly("serves_late_peer", &Snapshot::serves_late_peer,
+                    "Whether a peer is downloading this one's model, or is about to.")
       .def_readonly("bytes_sent", &Snapshot::bytes_sent)
       .def_readonly("bytes_received", &Snapshot::bytes_received)
       .def_readonly("download", &Snapshot::download, "The current or last download, or None.")
@@ -239,6 +241,9 @@ void add_standings(py::module_& module) {
                     "The global step of the state that it offers to late peers.")
       .def_readonly("state_digest", &MemberStatus::state_digest,
                     "A checksum of that state, or 0 if it offers none.")
+      .def_property_readonly(
+          "time_use", [](const MemberStatus& one) { return by_name(one.health.time_use); },
+          "As Trainer.time_use().")
       .def_readonly("data_digest", &MemberStatus::data_digest,
                     "A hash of its first batches, or 0 if it has published none.")
       .def("__repr__", &described);

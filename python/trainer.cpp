@@ -445,6 +445,10 @@ over, delete the trainer and the peer instead.)")
            "Returns the global step: the number of averaging steps started.")
       .def("local_steps", reading(&Trainer::local_steps),
            "Returns the number of batches that this peer has processed.")
+      .def(
+          "time_use",
+          [](PythonTrainer& self) { return by_name(reading(&Trainer::time_use)(self)); },
+          "Returns the seconds that went into training, and into each cause of lost time.")
       .def("dropped", reading(&Trainer::dropped),
            "Returns how often gradients or parameters were dropped for NaN or infinite values.");
   module.def("save_checkpoint", &save_from, py::arg("folder"), py::arg("checkpoint"),

@@ -28,6 +28,16 @@ constexpr Duration least_wait_to_report = std::chrono::seconds(1);
 constexpr std::size_t most_peers_named = 3;
 constexpr std::size_t most_paths_reported = 8;  // as findings; broken_paths has all
 
+// Of a machine's training time, once it has trained for some seconds.
+constexpr double useless_from_dropped = 0.8;
+constexpr double seconds_to_judge = 10;
+
+// Nobody waits for it, and its latest rounds say nothing about the run.
+bool is_outside(const MemberStatus& member) {
+  const Activity activity = member.health.activity;
+  return activity == Activity::following || activity == Activity::downloading;
+}
+
 template <class Predicate>
 std::string labels_of(const Members& members, Predicate is_meant) {
   std::string text;
@@ -45,6 +55,7 @@ std::optional<RoundMeans> recent_rounds_of(const Members& members) {
   RoundMeans sum;
   double rounds = 0;
   for (const MemberStatus& member : members) {
+    if (is_outside(member)) continue;
     const RoundTotals& recent = member.health.recent;
     rounds += static_cast<double>(recent.rounds);
     sum.complete_share += static_cast<double>(recent.complete);
@@ -59,7 +70,8 @@ std::optional<RoundMeans> recent_rounds_of(const Members& members) {
 Duration punctual_matching(const Members& members) {
   std::vector<Duration> times;
   for (const MemberStatus& member : members) {
-    if (member.health.usual_matching) times.push_back(*member.health.usual_matching);
+    const auto& usual = member.health.usual_matching;
+    if (usual && !is_outside(member)) times.push_back(*usual);
   }
   std::ranges::sort(times);
   return times.size() < 2 ? Duration{0} : times[(times.size() + 1) / 2];
@@ -75,6 +87,7 @@ std::map<PeerId, Delay> delays_of(const Members& members) {
   for (const MemberStatus& member : members) {
     const PeerHealth& health = member.health;
     Delay& delay = delays[member.id];
+    if (is_outside(member)) continue;
     delay.arrival = std::max(0.0, seconds(punctual - health.usual_matching.value_or(punctual)));
     // Each other member of each of its groups has added its own wait.
     const double waiters = static_cast<double>(health.recent.rounds) * (health.largest_group - 1.0);
@@ -115,7 +128,7 @@ bool average_in_separate_groups(const Grid& grid, const Members& members) {
   std::size_t established = 0;
   std::uint32_t largest = 0;
   for (const MemberStatus& member : members) {
-    if (member.health.recent.rounds < rounds_to_judge) continue;
+    if (member.health.recent.rounds < rounds_to_judge || is_outside(member)) continue;
     ++established;
     largest = std::max(largest, member.health.largest_group);
   }
@@ -166,6 +179,26 @@ void report_incomplete_rounds(const Members& members, Diagnosis& diagnosis) {
       {"incomplete", fmt::format("Only {:.0f}% of the recent rounds were complete. The others lost "
                                  "a member, or found no group.",
                                  100 * diagnosis.rounds->complete_share)});
+}
+
+void report_weak_machines(const Members& members, Diagnosis& diagnosis) {
+  for (const MemberStatus& member : members) {
+    const auto& time = member.health.time_use.seconds;
+    const double trained = time[TimeUse::training] + time[TimeUse::dropped];
+    const bool follows = member.health.activity == Activity::following;
+    const std::string label = named(member).label();
+    if (trained >= seconds_to_judge && time[TimeUse::dropped] >= useless_from_dropped * trained) {
+      const char* cause = follows ? "Its link is so slow that its work is too old when it arrives."
+                                  : "Its log says why; check its learning rate, data and link.";
+      diagnosis.findings.push_back(
+          {"useless", fmt::format("{} cannot help: {:.0f}% of its work was dropped. {}", label,
+                                  100 * time[TimeUse::dropped] / trained, cause)});
+    } else if (follows) {
+      diagnosis.findings.push_back(
+          {"following", label + " averages less often than the others, because its link is much "
+                                "slower. Nobody waits for it."});
+    }
+  }
 }
 
 const MemberStatus* slow_member(const Members& members, const Diagnosis& diagnosis) {
@@ -264,6 +297,7 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   diagnosis.broken_paths = broken_paths_among(members, helpers);
   diagnosis.checkpoint = newest_checkpoint_of(members);
   for (const MemberStatus& member : members) {
+    diagnosis.time_use += member.health.time_use;
     if (!member.health.cadence || member.health.position < diagnosis.position) continue;
     diagnosis.cadence = member.health.cadence;
     diagnosis.position = member.health.position;
@@ -272,6 +306,7 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   report_broken_paths(diagnosis);
   report_incomplete_rounds(members, diagnosis);
   compare_replicas(grid, members, diagnosis);
+  report_weak_machines(members, diagnosis);
   const MemberStatus* slow = slow_member(members, diagnosis);
   if (slow) diagnosis.findings.push_back(finding_on_slow(*slow, diagnosis.delays.at(slow->id)));
   diagnosis.waiting_for = what_the_run_waits_for(plan, members, slow);

@@ -67,6 +67,7 @@ struct Diagnosis {
   std::optional<Cadence> cadence{};
   std::uint64_t position = 0;
   std::uint64_t last_position = 0;
+  TimeUse time_use{};  // of all members together
 };
 
 Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,

@@ -39,12 +39,21 @@ nlohmann::json json_of_auto(const Diagnosis& diagnosis) {
           {"sentence", cadence.sentence() + " " + cadence.traffic_sentence()}};
 }
 
+nlohmann::json json_of_goodput(const TimeUse& use) {
+  if (use.total() == 0) return nullptr;
+  return {{"share", use.goodput()},
+          {"largest_loss", TimeUse::names.at(use.largest_loss())},
+          {"largest_loss_share", use.share(use.largest_loss())},
+          {"text", use.text()}};
+}
+
 }  // namespace
 
 void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
                     const std::vector<MemberStatus>& helpers) {
   run["waiting_for"] = diagnosis.waiting_for;
   run["auto"] = json_of_auto(diagnosis);
+  run["goodput"] = json_of_goodput(diagnosis.time_use);
   run["rounds"] = json_of_rounds(diagnosis.rounds);
   run["replicas_agree"] = nullptr;
   if (diagnosis.replicas_agree) run["replicas_agree"] = *diagnosis.replicas_agree;
@@ -71,6 +80,7 @@ void add_member_health(nlohmann::json& object, const MemberStatus& member,
   object["name"] = health.name;
   object["activity"] = activity_name(health.activity);
   object["waiting_for"] = health.waiting_for;
+  object["goodput"] = json_of_goodput(health.time_use);
   object["rounds"] = json_of_rounds(means_of(health.recent));
   object["delay"] = {{"arrival", delay.arrival}, {"transfer", delay.transfer}};
   object["steps_apart"] = health.steps_apart;
@@ -79,7 +89,7 @@ void add_member_health(nlohmann::json& object, const MemberStatus& member,
 }
 
 const char* activity_name(Activity activity) {
-  constexpr std::array names{"training", "averaging", "downloading", "finishing"};
+  constexpr std::array names{"training", "averaging", "downloading", "finishing", "following"};
   return names.at(static_cast<std::size_t>(activity));
 }
 

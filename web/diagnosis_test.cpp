@@ -53,6 +53,26 @@ TEST_F(DiagnosisTest, AHealthyRunHasNoFindings) {
   EXPECT_DOUBLE_EQ(found.rounds.value().seconds(), 0.5);
 }
 
+TEST_F(DiagnosisTest, GoodputNamesTheLargestLoss) {
+  a.time_use.seconds = {90, 6, 4};
+  b.time_use.seconds = {80, 0, 20};
+  EXPECT_EQ(a.time_use.text(), "90%; 6% went into joining the run");
+  EXPECT_EQ(diagnosis().time_use.text(), "85%; 12% went into waiting for averages");
+  EXPECT_NE(metrics().find("moshpit_goodput_ratio 0.85\n"), std::string::npos);
+  EXPECT_NE(metrics().find("name=\"b\",cause=\"waiting\"} 0.2\n"), std::string::npos);
+}
+
+TEST_F(DiagnosisTest, AMachineThatCannotHelpIsNamedWithTheReason) {
+  c.activity = Activity::following;
+  c.usual_matching = 0s;
+  a.largest_group = b.largest_group = c.largest_group = 2;
+  EXPECT_TRUE(findings().starts_with("following: c (63000000) averages less often"));
+  c.time_use.seconds = {10, 0, 0, 0, 0, 90};
+  EXPECT_EQ(findings(),
+            "useless: c (63000000) cannot help: 90% of its work was dropped. Its link is so slow "
+            "that its work is too old when it arrives.\n");
+}
+
 TEST_F(DiagnosisTest, ARunThatHasNotBegunWaitsForPeers) {
   plan.members_to_begin = 4;
   EXPECT_EQ(diagnosis().waiting_for, "nothing") << "it has begun, and one has left";

@@ -55,6 +55,8 @@ function statusCell(member) {
   return cell;
 }
 
+const goodput = (use) => use ? `${Math.round(100 * use.share)}% (${use.largest_loss})` : "–";
+
 function row(member) {
   const made = line("tr", member.state, "");
   const delay = member.delay.arrival + member.delay.transfer;
@@ -63,6 +65,7 @@ function row(member) {
               number(amount(member.step)), number(amount(member.local_steps)),
               number(amount(member.local_steps_per_second)),
               number(member.local_steps === 0 ? "–" : loss(member.loss)),
+              number(goodput(member.goodput)),
               number(completeShare(member.rounds)), number(roundTime(member.rounds)),
               number(member.rounds ? shortTime(delay) : "–"), ...networkCells(member));
   return made;

@@ -115,6 +115,27 @@ void expose_members(Exposition& out, const std::vector<MemberStatus>& all,
            [](One one) { return one.health.steps_apart; });
 }
 
+void expose_goodput(Exposition& out, const std::vector<MemberStatus>& all, const TimeUse& of_run) {
+  const auto share = [](const TimeUse& use, std::size_t kind) {
+    return use.total() > 0 ? std::optional(use.share(static_cast<TimeUse::Kind>(kind)))
+                           : std::nullopt;
+  };
+  const auto sample_losses = [&](const std::string& labels, const TimeUse& use) {
+    for (std::size_t kind = TimeUse::joining; kind < TimeUse::names.size(); ++kind) {
+      out.sample(labels + metric_label("cause", TimeUse::names.at(kind)), share(use, kind));
+    }
+  };
+  out.single("goodput_ratio", "Share of the peers' time that went into work that was kept.",
+             share(of_run, TimeUse::training));
+  out.begin("lost_time_ratio", "The rest of their time, by cause.");
+  sample_losses("", of_run);
+  out.each(all, "peer_goodput_ratio", "Share of the peer's time that went into work that was kept.",
+           [&](const MemberStatus& one) { return share(one.health.time_use, TimeUse::training); });
+  out.begin("peer_lost_time_ratio", "The rest of the peer's time, by cause.");
+  for (const MemberStatus& one : all)
+    sample_losses(peer_labels(named(one)) + ",", one.health.time_use);
+}
+
 void expose_traffic(Exposition& out, const std::vector<MemberStatus>& all,
                     const std::string& role) {
   out.each(all, role + "_sent_bytes_total", "Bytes that the " + role + " has sent.",
@@ -137,6 +158,7 @@ std::string metrics_text(const RunPlan& plan, std::uint64_t step,
   out.single("helpers", "Helpers of the run.", helpers.size());
   expose_diagnosis(out, diagnosis);
   expose_members(out, members, diagnosis);
+  expose_goodput(out, members, diagnosis.time_use);
   expose_traffic(out, members, "peer");
   expose_traffic(out, helpers, "helper");
   return out.take();

@@ -44,6 +44,8 @@ function drawHealth(run) {
   show("replicas", run.replicas_agree === null ? "–" : run.replicas_agree ? "agree" : "differ");
   show("checkpoint", run.checkpoint ? `${duration(run.checkpoint.age)} ago` : "none");
   show("waiting", isOver(run) ? "The run is finished." : `The run waits for ${run.waiting_for}.`);
+  show("goodput", run.goodput ? `Goodput: ${run.goodput.text}.` : "");
+  element("goodput").hidden = !run.goodput;
   show("cadence", run.auto?.sentence ?? "");
   element("cadence").hidden = !run.auto;
   drawFindings(element("findings"), run.findings);

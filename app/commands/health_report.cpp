@@ -24,8 +24,14 @@ std::string time_in_words(double time) {
 
 std::string share_in_words(double share) { return fmt::format("{:.0f}%", 100 * share); }
 
+std::string goodput_in_words(const TimeUse& use) {
+  if (use.total() == 0) return "-";
+  return fmt::format("{} ({})", share_in_words(use.goodput()),
+                     TimeUse::names.at(use.largest_loss()));
+}
+
 // The name comes last, because its width on a terminal is not known.
-constexpr const char* health_columns = "{:8}  {:11}  {:>8}  {:>8}  {:>10}  {:>9}  {:>9}  {}";
+constexpr const char* health_columns = "{:8}  {:11}  {:>8}  {:>8}  {:>10}  {:>9}  {:>9}  {:18}  {}";
 constexpr const char* helper_columns = "{:8}  {:>9}  {:>9}  {:21}  {}";
 
 std::string health_line(const MemberStatus& member, const Delay& delay) {
@@ -36,7 +42,7 @@ std::string health_line(const MemberStatus& member, const Delay& delay) {
                      rounds ? time_in_words(rounds->seconds()) : "-",
                      rounds ? time_in_words(delay.seconds()) : "-",
                      bytes_in_words(health.bytes_sent), bytes_in_words(health.bytes_received),
-                     health.name);
+                     goodput_in_words(health.time_use), health.name);
 }
 
 std::string helper_line(const MemberStatus& helper) {
@@ -71,7 +77,7 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
                                        const std::vector<MemberStatus>& helpers) {
   std::vector<std::string> lines{
       "", fmt::format(health_columns, "peer", "activity", "complete", "round", "waited for", "sent",
-                      "received", "name")};
+                      "received", "goodput (top loss)", "name")};
   for (const MemberStatus& member : members) {
     lines.push_back(health_line(member, diagnosis.delays.at(member.id)));
   }
@@ -86,6 +92,8 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
     lines.push_back("Auto mode:        " + diagnosis.cadence->sentence());
     lines.push_back("Traffic:          " + diagnosis.cadence->traffic_sentence());
   }
+  if (diagnosis.time_use.total() > 0)
+    lines.push_back("Goodput:          " + diagnosis.time_use.text());
   lines.push_back("Waiting for:      " + diagnosis.waiting_for);
   lines.push_back("Recent rounds:    " + rounds_in_words(diagnosis.rounds));
   lines.push_back("Replicas:         " + agreement_in_words(diagnosis.replicas_agree));

@@ -124,10 +124,20 @@ class LocalWork {
     if (!trainer_.has_state()) {
       return output_.fail(Error(ErrorCode::unreachable, state_is_lost));
     }
-    return keep_result();
+    const int code = keep_result();
+    serve_late_peers();
+    return code;
   }
 
  private:
+  void serve_late_peers() const {
+    const auto is_needed = [this] {
+      return !interrupt_.requested() && peer_.snapshot().serves_late_peer;
+    };
+    if (is_needed()) output_.say("staying until a slower peer has the final model; Ctrl+C leaves");
+    while (is_needed()) interrupt_.pause(std::chrono::milliseconds(50));
+  }
+
   bool is_without_line() const { return peer_.snapshot().connected.empty(); }
 
   void note_loss(double loss) {

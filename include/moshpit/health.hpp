@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "moshpit/cadence.hpp"
+#include "moshpit/goodput.hpp"
 #include "moshpit/time.hpp"
 
 namespace moshpit {
@@ -20,6 +21,7 @@ enum class Activity : std::uint8_t {
   averaging,    // an averaging step is in progress, perhaps beside training
   downloading,  // the run's state
   finishing,    // it waits for the others to reach the last step
+  following,    // its link is too slow for the rounds, so it averages through one other peer
 };
 
 // Sums over a number of rounds.
@@ -77,6 +79,8 @@ struct PeerHealth {
   // Only in auto mode, as of the peer's latest averaging step.
   std::optional<Cadence> cadence{};
   std::uint64_t position = 0;  // the run's optimizer steps so far
+
+  TimeUse time_use{};  // of its Trainer
 
   bool operator==(const PeerHealth&) const = default;
 };

@@ -76,6 +76,9 @@ struct Snapshot {
   std::uint64_t bytes_sent = 0;
   std::uint64_t bytes_received = 0;
   std::optional<DownloadProgress> download;  // of the state, present or last
+  // A peer is downloading this one's state, or is about to. After a run's end, stay until this is
+  // false, or a peer on a slow link does not get the final model.
+  bool serves_late_peer = false;
 };
 
 // A member of the run, as it described itself in the directory.
@@ -130,7 +133,8 @@ struct RunState {
   // Only for offer_state(): these follow `values`, so that a state need not be copied into one
   // vector. What lies in the same memory as in the previous offer is not hashed again.
   std::vector<Values> more{};
-  std::uint64_t position = 0;  // in auto mode: the run's optimizer steps so far
+  std::uint64_t position = 0;              // in auto mode: the run's optimizer steps so far
+  std::vector<double> work_by_fragment{};  // where that is known; `work` is the least of them
 };
 
 // A state is hashed before it is offered, which takes one to three seconds a gigabyte. With
@@ -275,6 +279,9 @@ class Peer {
   // this peer has, do not travel; invalid_argument if that has another length.
   Result<RunState> download_state(Duration patience, Values own = {});
 
+  // For a Trainer that starts in auto mode: catches up with the members while they go on. Opaque.
+  Review catch_up(RunState own);
+
   // Tells the others how far this peer is, from now on until it leaves; also what `members()`
   // elsewhere shows. May be called after every batch: they hear of the latest within seconds, and
   // in a run of hundreds within half a minute.
@@ -285,6 +292,8 @@ class Peer {
   // Tells the others that this peer has just saved a checkpoint of that step, for its age on the
   // page. Trainer::save_checkpoint() does so itself.
   void publish_checkpoint(std::uint64_t step);
+  // Adds this peer's goodput to what it publishes. A Trainer does so itself.
+  void publish_time_use(const TimeUse& use);
 
   // Of a collective run: the samples that this peer has worked on since it last handed any over,
   // and its speed. The others hear of it within seconds.

@@ -80,6 +80,7 @@ struct MemberTraffic {
   double goodput = 0;  // bytes a second that came from it until its last frame; 0: nothing came
   // The time spent on those chunks of this peer's slice for which its part came last.
   Duration waited{0};
+  Duration contributed{0};  // until the last of its parts of this peer's slice had come
 };
 
 struct RoundReport {

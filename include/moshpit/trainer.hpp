@@ -148,6 +148,8 @@ class Trainer {
   // Batches that were skipped because their gradients were not finite, which costs nothing else,
   // and periods of local work that were dropped because their update was huge or not finite.
   std::uint64_t dropped() const;
+  // This machine's goodput, and where the rest of its time went, until finish().
+  TimeUse time_use() const;
 
   // What the user should know and has not been told yet: a peer whose updates are left out, dropped
   // work, optimizer settings that differ, much waiting. Show them, for example after each batch. A

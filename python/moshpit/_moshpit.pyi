@@ -106,6 +106,7 @@ class Snapshot:
     bytes_sent: int
     bytes_received: int
     download: Optional[DownloadProgress]
+    serves_late_peer: bool
 
 class MemberStatus:
     id: str
@@ -118,6 +119,7 @@ class MemberStatus:
     state_step: int
     state_digest: int
     data_digest: int
+    time_use: dict[str, float]
 
 class _Options(TypedDict, total=False):
     name: str
@@ -183,6 +185,7 @@ class Trainer:
     def passed(self) -> float: ...  # alias of progress()
     def steps_begun(self) -> int: ...
     def local_steps(self) -> int: ...
+    def time_use(self) -> dict[str, float]: ...
     def dropped(self) -> int: ...
 def _for_slow_links(plan: RunPlan) -> RunPlan: ...
 def _plan_to_resume(of_checkpoint: RunPlan, own: RunPlan) -> RunPlan: ...

@@ -154,7 +154,8 @@ class Optimizer(Optimizers):
 
         step, peers; loss (the mean of the peers' latest losses, or NaN: see step()); bytes_sent,
         bytes_received; waiting_fraction (of the time, spent on averaging instead of training);
-        failed_rounds; dropped (batches and periods, for NaN or huge values).
+        failed_rounds; dropped (batches and periods, for NaN or huge values); goodput and
+        fleet_goodput (of the time, spent on work that was kept), and lost_CAUSE for the rest.
         """
         kept = self._status.metrics
         return dict(kept) if kept else self._membership.metrics()

@@ -1,5 +1,6 @@
 #include "sim/swarm/auto_trainee.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -16,17 +17,23 @@ AutoTrainee::AutoTrainee(Participant& participant, const RunPlan& plan, Study& s
       on_settled_(std::move(settled)),
       machine_(plan, study.trained(), participant.averager().steps_begun(), loop_.now()),
       bell_(loop_),
-      settled_(loop_) {}
+      settled_(loop_),
+      over_(loop_) {}
 
 Training::Run AutoTrainee::run() {
-  return {participant_.averager().newest_step(), false, loop_.now()};
+  return {std::max(participant_.averager().newest_step(), run_is_at_), false, loop_.now()};
 }
 
 Task<> AutoTrainee::train() {
   machine_.replace_model();
-  TaskGroup background(loop_);
-  background.spawn(average());
-  background.spawn(ring_for_new_steps());
+  TaskGroup threads(loop_);
+  threads.spawn(average());
+  threads.spawn(ring_for_new_steps());
+  threads.spawn(make_batches());
+  co_await over_.wait();  // no deadline: that is the whole run
+}
+
+Task<> AutoTrainee::make_batches() {
   while (!machine_.is_over(run()) && !study_.is_over()) {
     const Duration takes = study_.pause() + study_.takes();
     co_await loop_.sleep_for(takes);
@@ -37,10 +44,17 @@ Task<> AutoTrainee::train() {
     exchange();
     while (machine_.must_wait(run())) {
       settled_.reset();
+      const Time began = loop_.now();
       co_await settled_.wait();  // ends with the step's rounds
+      waited_ += loop_.now() - began;
       exchange();
     }
   }
+  if (!study_.is_over()) {
+    machine_.exchange_all();
+    study_.exchanged();
+  }
+  over_.set();
 }
 
 void AutoTrainee::exchange() {
@@ -54,6 +68,7 @@ Task<> AutoTrainee::average() {
   while (true) {
     bell_.reset();
     settle_steps();
+    if (machine_.is_over(run())) break;
     const Time due = machine_.due_at(run()).value_or(loop_.now() + std::chrono::hours(1));
     if (due <= loop_.now()) {
       steps.spawn(make_step(machine_.begin(run()), steps_.emplace_back()));
@@ -61,6 +76,9 @@ Task<> AutoTrainee::average() {
       co_await bell_.wait_until(due);
     }
   }
+  participant_.averager().works_for(machine_.wait_before_closing());
+  co_await loop_.sleep_for(machine_.wait_before_closing());
+  over_.set();
 }
 
 Task<> AutoTrainee::make_step(StepRequest request, std::optional<StepOutcome>& outcome) {
@@ -78,8 +96,10 @@ void AutoTrainee::settle_steps() {
   for (; !steps_.empty() && steps_.front(); steps_.pop_front()) {
     StepOutcome outcome = std::move(steps_.front()).value_or(StepOutcome());
     const StepReport report = outcome.report;
+    if (report.rounds.empty()) run_is_at_ = std::max(run_is_at_, report.step);
     machine_.settle(std::move(outcome), Duration{0});
-    on_settled_(report);
+    const bool has_arrived = machine_.take_up_arrival(loop_.now());
+    if (report.step > 0 || has_arrived) on_settled_(report);
   }
   if (!machine_.must_wait(run())) settled_.set();
 }

@@ -24,10 +24,13 @@ class AutoTrainee {
   const AutoTraining& machine() const { return machine_; }
   // Until the run or the study is over.
   Task<> train();
+  // For averages, instead of training.
+  Duration waited() const { return waited_; }
 
  private:
   Training::Run run();
   void exchange();
+  Task<> make_batches();
   Task<> average();
   Task<> make_step(StepRequest request, std::optional<StepOutcome>& outcome);
   void settle_steps();
@@ -40,8 +43,11 @@ class AutoTrainee {
   AutoTraining machine_;
   std::deque<std::optional<StepOutcome>> steps_;  // under way, oldest first
   Time arrives_{};                                // the latest of them
+  std::uint64_t run_is_at_ = 0;                   // as in TrainingPeer
   Event bell_;
   Event settled_;
+  Event over_;
+  Duration waited_{0};
 };
 
 }  // namespace moshpit::sim

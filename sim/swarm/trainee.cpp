@@ -65,7 +65,14 @@ Task<> Trainee::join() {
 Task<> Trainee::take_up() {
   if (is_founding()) {
     participant_.offer_state(0, HashedState(training_->state()));
+    if (auto_) participant_.note_replica(replica());
     co_return;
+  }
+  if (auto_) {
+    RunState own = training_->run_state(0, training_->state_to_offer());
+    const Review review = co_await participant_.catch_up(std::move(own));
+    training_->set_outside(review.is_outside);
+    if (review.run_state) co_return take_up_from(*review.run_state);
   }
   const Time deadline = loop_.now() + joining_takes;
   const auto state = co_await participant_.download_state(deadline);
@@ -78,7 +85,14 @@ void Trainee::take_up_from(const Result<RunState>& state) {
     return training_->load_state(training_->state(), steps, Training::Standing::newcomer);
   }
   training_->take_up(*state);
+  if (training_->is_outside()) return;
+  if (auto_)
+    participant_.note_replica(training_->run_state(state->step, training_->state_to_offer()));
   participant_.offer_state(state->step, HashedState(state->values), state->work, state->position);
+}
+
+RunState Trainee::replica() {
+  return training_->run_state(training_->steps_begun(), training_->state_to_offer());
 }
 
 Task<> Trainee::train() {
@@ -156,7 +170,10 @@ void Trainee::settle() {
 void Trainee::step_settled(const StepReport& report, Duration took) {
   auto settled = training_->take_settled();
   const bool is_stale_end = training_->is_final({report.step, {}}) && !training_->has_final_state();
-  if (!is_stale_end && (settled || training_->standing() == Training::Standing::level)) {
+  const bool is_level =
+      training_->standing() == Training::Standing::level && !training_->is_outside();
+  if (!is_stale_end && (settled || is_level)) {
+    if (auto_) participant_.note_replica(replica());
     auto parts = settled ? std::vector{*std::move(settled)} : training_->state_to_offer();
     participant_.offer_state(training_->steps_begun(),
                              *HashedState::unless_stopped(std::move(parts), {}, {}),
@@ -179,7 +196,11 @@ Task<> Trainee::finish() {
 }
 
 Task<> Trainee::take_up_the_end() {
-  const Time deadline = loop_.now() + joining_takes;
+  const Time deadline = loop_.now() + (training_->is_outside() ? 10 : 1) * joining_takes;
+  while (training_->is_outside() && !training_->is_final_state_offered(run()) &&
+         loop_.now() < deadline) {
+    co_await loop_.sleep_for(20ms);
+  }
   const auto state = co_await participant_.download_state(deadline);
   if (state && training_->is_final(*state)) take_up_from(state);
 }

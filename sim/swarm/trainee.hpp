@@ -66,6 +66,7 @@ class Trainee {
   std::vector<float> state() { return training_->state(); }
   // Requires: auto mode.
   const AutoTraining& auto_training() const { return auto_->machine(); }
+  Duration waited() const { return auto_->waited(); }
   Participant& participant() { return participant_; }
 
  private:
@@ -87,6 +88,7 @@ class Trainee {
   Task<> average(StepRequest request, Duration delay);
   void settle();
   void step_settled(const StepReport& report, Duration took);
+  RunState replica();
   void make_training();
   Task<> settle_where_it_must();
 

@@ -38,6 +38,8 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::meeting:
     case Protocol::probe:
     case Protocol::relay:
+    case Protocol::replica:
+    case Protocol::pieces:
       break;
   }
   return Unreadable{};
@@ -69,6 +71,8 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::meeting:
     case Protocol::probe:
     case Protocol::relay:
+    case Protocol::replica:
+    case Protocol::pieces:
       break;
   }
   return Unreadable{};
@@ -92,6 +96,8 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::meeting:
     case Protocol::probe:
     case Protocol::relay:
+    case Protocol::replica:
+    case Protocol::pieces:
       break;
   }
   return Unreadable{};

@@ -50,6 +50,7 @@ AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options
     own.plan.steps = steps_for(own.plan, options.steps);
     own.plan.largest_group = options.largest_group;
     own.plan.grid = Grid::fitting(options.speeds.size(), options.largest_group);  // as min_peers
+    common_ = own;
     own.begins_with_the_run = true;
     if (!trainees_.empty()) own.entrance = {world_.host(0).address()};
     const bool is_last = machines_.size() == options.speeds.size();
@@ -64,6 +65,15 @@ AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options
 }
 
 AutoFleet::~AutoFleet() = default;
+
+void AutoFleet::replace(std::size_t index) {
+  TraineeOptions own = common_;
+  own.entrance = {world_.host((index + 1) % trainees_.size()).address()};
+  Host& host = world_.host(index);
+  host.crash();
+  host.restart_anew();
+  trainees_[index] = &host.start<Trainee>(host, std::move(own), *machines_[index]);
+}
 
 bool AutoFleet::finish() {
   return world_.run_until([this] { return std::ranges::all_of(trainees_, &Trainee::is_finished); },

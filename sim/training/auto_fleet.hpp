@@ -39,6 +39,9 @@ class AutoFleet {
   // False if some peer has not finished within an hour.
   bool finish();
 
+  // Kills the peer, and starts a new process on its machine.
+  void replace(std::size_t index);
+
   World& world() { return world_; }
   Trainee& peer(std::size_t index) { return *trainees_[index]; }
   const StudentModel& model(std::size_t index) const;
@@ -49,6 +52,7 @@ class AutoFleet {
   std::vector<std::unique_ptr<Machine>> machines_;  // they outlive the world's trainees
   World world_;
   std::vector<Trainee*> trainees_;
+  TraineeOptions common_;
 };
 
 }  // namespace moshpit::sim

@@ -34,12 +34,16 @@ TEST(AutoFleet, StepsThatRunSideBySideCountOnce) {
   EXPECT_LE(fleet.peer(0).training().position(), fleet.peer(0).auto_training().local_steps() + 1);
 }
 
-TEST(AutoFleet, AllPeersFollowALinkThatChanges) {
+TEST(AutoFleet, AllPeersFollowLinksThatChange) {
   AutoFleet fleet({.steps = 200, .network = {.latency_max = 1ms, .bulk_weight = 100}});
   fleet.run_for(5s);
   EXPECT_EQ(cadence_of(fleet).codec, Codec::int4);
   EXPECT_EQ(cadence_of(fleet).limit, CadenceLimit::local_steps);
-  fleet.world().clog(fleet.world().host(2), 40);
+  for (std::size_t one = 0; one < 4; ++one) {
+    for (std::size_t other = 0; other < one; ++other) {
+      fleet.world().clog(fleet.world().host(one), fleet.world().host(other), 40);
+    }
+  }
   fleet.run_for(15s);
   EXPECT_EQ(cadence_of(fleet).codec, Codec::int1);
   EXPECT_GT(cadence_of(fleet).period_in_steps(), 2);

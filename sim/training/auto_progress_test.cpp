@@ -12,6 +12,7 @@ namespace {
 TEST(AutoProgress, LateAveragesDoNotLowerTheLearningRate) {
   TrialPlan plan = TrialPlan::draw(2, {.peers = 4, .is_auto = true});
   plan.faults.clear();
+  plan.speeds.clear();
   plan.oversleeper.reset();
   plan.bulk_weight = 1e5;
   const double learnt = run_training_trial(plan, 2).batches_learnt / (4 * 160);

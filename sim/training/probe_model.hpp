@@ -6,8 +6,10 @@
 // does not hide them. Parameters without a role stay zero.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
+#include <vector>
 
 #include "base/random.hpp"
 #include "moshpit/trained_model.hpp"
@@ -42,7 +44,13 @@ class ProbeModel {
     return (double{trickle_ratio * parameters[counter]} - parameters[trickle]) / count_unit;
   }
 
-  explicit ProbeModel(Random random) : random_(random) {
+  // With padding, all roles lie in the first fragment, and each fragment has several chunks.
+  static constexpr std::size_t padding = 8192 - Parameters().size();
+
+  explicit ProbeModel(Random random, bool is_padded = false)
+      : random_(random),
+        parameters_(targets_.size() + (is_padded ? padding : 0)),
+        gradients_(parameters_) {
     for (const std::size_t i : learnt) targets_[i] = static_cast<float>(random_.normal());
   }
 
@@ -64,7 +72,11 @@ class ProbeModel {
   void break_optimizer() { is_broken_ = true; }
 
   bool has_optimizer_state() const { return moment_[0] != 0; }
-  const Parameters& parameters() const { return parameters_; }
+  Parameters parameters() const {
+    Parameters roles{};
+    std::copy_n(parameters_.begin(), roles.size(), roles.begin());
+    return roles;
+  }
 
  private:
   static constexpr double count_unit = 1e-5;
@@ -72,7 +84,7 @@ class ProbeModel {
 
   void step() {
     moment_[0] = 1;
-    for (std::size_t i = 0; i < parameters_.size(); ++i) {
+    for (std::size_t i = 0; i < targets_.size(); ++i) {
       parameters_[i] -= learning_rate * gradients_[i];
     }
     if (is_broken_) parameters_[canary] += 1000 * learning_rate;
@@ -80,8 +92,8 @@ class ProbeModel {
 
   Random random_;
   Parameters targets_{};
-  Parameters parameters_{};
-  Parameters gradients_{};
+  std::vector<float> parameters_;
+  std::vector<float> gradients_;
   std::array<float, 1> statistics_{1};
   std::array<float, 1> moment_{};
   bool is_broken_ = false;

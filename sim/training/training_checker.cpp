@@ -20,6 +20,11 @@ constexpr Duration reunion_takes = 15s;
 // No absence begins earlier.
 constexpr Duration first_absence = 4s;
 
+// A healthy run of auto mode makes a round in less than this, on the slowest links of a trial too.
+constexpr Duration usual_round = 500ms;
+// All rounds together may take so much longer for each trouble (docs/internals/rejoining.md).
+constexpr Duration delay_of_a_trouble = 10s;
+
 // In one group all peers hold the same bytes. On a grid with holes a peer may meet only one other,
 // and keeps much of its own period, which moves a learnt parameter by up to 0.8.
 constexpr double rounding_error = 1e-5;
@@ -63,6 +68,12 @@ std::set<std::size_t> TrainingChecker::survivors() const {
   return peers;
 }
 
+std::set<std::size_t> TrainingChecker::members() const {
+  std::set<std::size_t> peers = survivors();
+  std::erase_if(peers, [this](std::size_t peer) { return plan_.has(Fault::slow_link, peer); });
+  return peers;
+}
+
 double TrainingChecker::batches_of_a_step() const {
   return static_cast<double>(plan_.peers * TrialPlan::period);
 }
@@ -78,6 +89,8 @@ void TrainingChecker::step_began(std::size_t peer, Duration now, const Parameter
 
 void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
                                    const Settled& settled) {
+  if (plan_.has(Fault::slow_link, peer)) return check_change(peer, settled);
+  note_delay(peer, report, settled.now);
   Visit visit{began_[peer], 0, true, settled.shared};
   for (const RoundReport& round : report.rounds) {
     visit.largest_group = std::max(visit.largest_group, round.view.count());
@@ -116,12 +129,16 @@ void TrainingChecker::check_change(std::size_t peer, const Settled& change) {
   // The counter only estimates the work of peers that train apart, so a part of that is granted.
   const double before = ProbeModel::counted(change.before);
   if (change.now < first_absence) counted_before_faults_[peer] = before;
-  const double granted = 1.5 * batches_of_a_step() + 0.1 * (before - counted_before_faults_[peer]);
+  // Until a slow link has left the rounds, their period is longer than the trial's second.
+  const bool has_slow_link = plan_.has(Fault::slow_link, plan_.peers - 1);
+  const double periods = 1.5 + (has_slow_link ? seconds(delays_[peer]) + 1 : 0);
+  const double granted =
+      periods * batches_of_a_step() + 0.1 * (before - counted_before_faults_[peer]);
   const double after = ProbeModel::counted(change.after);
   // An outer peer that met nobody can have several periods of work that were never in the model.
   const auto alone = shared_when_alone_.find(peer);
   const bool lost_only_local_work = alone != shared_when_alone_.end() && after >= alone->second;
-  if (before - after > granted && !lost_only_local_work) {
+  if (before - after > granted && !lost_only_local_work && !plan_.has(Fault::slow_link, peer)) {
     findings_.add("T1", fmt::format("peer {} went back from {:.0f} batches to {:.0f} at {:.2f} s",
                                     peer, before, after, seconds(change.now)));
   }
@@ -134,13 +151,14 @@ void TrainingChecker::finished(std::size_t peer, std::optional<Parameters> param
 std::vector<Finding> TrainingChecker::conclude() {
   if (!plan_.oversleeper) check_meetings();
   if (plan_.run.mode != TrainingMode::moshpit_sgd) check_error_feedback();
+  if (plan_.run.mode == TrainingMode::automatic) check_delays();
   check_ends();
   return findings_.all();
 }
 
 // On a grid of several dimensions a peer may be alone in its row and column, but few are.
 bool TrainingChecker::all_met(const Step& step) const {
-  const std::set<std::size_t> peers = survivors();
+  const std::set<std::size_t> peers = members();
   const bool fit_into_one = peers.size() <= plan_.run.largest_group;
   const auto met = static_cast<std::size_t>(std::ranges::count_if(peers, [&](std::size_t peer) {
     const auto visit = step.find(peer);
@@ -224,6 +242,29 @@ void TrainingChecker::check_error_feedback() {
     return findings_.add("T7", fmt::format("rounding errors add up to {:.3g} by step {}, but "
                                            "residuals explain at most {:.3g}",
                                            unsent, number, granted));
+  }
+}
+
+void TrainingChecker::note_delay(std::size_t peer, const StepReport& report, Duration now) {
+  const Duration gap = now - averaged_at_.try_emplace(peer, now).first->second;
+  averaged_at_[peer] = now;
+  delays_[peer] += std::max(Duration{0}, gap - usual_round * std::ssize(report.rounds));
+}
+
+// A slow or pausing device is to cost nothing. A partition is everybody's trouble.
+void TrainingChecker::check_delays() {
+  Duration granted = 2 * usual_round;
+  for (const TrainingFault& fault : plan_.faults) {
+    if (fault.kind == Fault::partition) return;
+    const bool is_trouble = fault.kind == Fault::freeze || fault.kind == Fault::kill ||
+                            fault.kind == Fault::late_join || fault.kind == Fault::slow_link;
+    if (is_trouble) granted += delay_of_a_trouble;
+  }
+  for (const auto& [peer, delay] : delays_) {
+    const bool has_own_fault = std::ranges::count(plan_.faults, peer, &TrainingFault::peer) > 0;
+    if (has_own_fault || plan_.speed_of(peer) < 1 || delay <= granted) continue;
+    findings_.add("T8",
+                  fmt::format("peer {}'s averages were delayed by {:.1f} s", peer, seconds(delay)));
   }
 }
 

@@ -8,6 +8,9 @@
 //   T5  A bad batch costs only that batch.
 //   T6  A peer that finishes has the final model. One that cannot get it fails.
 //   T7  A codec's rounding errors do not add up from step to step.
+//   T8  In auto mode, a peer's trouble delays the others' averages only for a bounded time.
+//
+// A peer on a slow link may leave the rounds, so T1 to T3 do not apply to it.
 #pragma once
 
 #include <cstddef>
@@ -66,12 +69,15 @@ class TrainingChecker {
 
   bool is_healthy(std::size_t peer) const;
   std::set<std::size_t> survivors() const;
+  std::set<std::size_t> members() const;
   double batches_of_a_step() const;
   bool all_met(const Step& step) const;
   void check_change(std::size_t peer, const Settled& change);
   void check_meetings();
   void check_agreement(std::uint64_t number, const Step& step);
   void check_error_feedback();
+  void note_delay(std::size_t peer, const StepReport& report, Duration now);
+  void check_delays();
   void check_ends();
 
   TrialPlan plan_;
@@ -80,6 +86,8 @@ class TrainingChecker {
   std::map<std::size_t, double> counted_before_faults_;
   std::map<std::size_t, double> shared_when_alone_;  // the counter, after a step without others
   std::map<std::size_t, std::optional<Parameters>> ends_;
+  std::map<std::size_t, Duration> averaged_at_;
+  std::map<std::size_t, Duration> delays_;
   std::size_t steps_compared_ = 0;
   std::size_t steps_summed_ = 0;
   Findings findings_;

@@ -1,6 +1,7 @@
 #include "sim/training/training_trial.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <fmt/format.h>
 #include <limits>
 #include <memory>
@@ -23,11 +24,11 @@ class Trial;
 // One peer's data, device and faults.
 class Device final : public Study {
  public:
-  Device(Trial& trial, std::size_t index, Random random)
+  Device(Trial& trial, const TrialPlan& plan, std::size_t index, Random random)
       : trial_(trial),
         index_(index),
-        model_(random.fork()),
-        takes_(240ms + 1ms * random.below(20)) {}
+        model_(random.fork(), plan.is_padded),
+        takes_((240ms + 1ms * random.below(20)) * std::lround(1 / plan.speed_of(index))) {}
 
   TrainedModel trained() override { return model_.trained(); }
   Duration takes() override { return takes_; }
@@ -41,7 +42,7 @@ class Device final : public Study {
   void handed_over(const StepRequest& request) override;
   void settled(const StepReport& report, Duration took) override;
 
-  const ProbeModel::Parameters& parameters() const { return model_.parameters(); }
+  ProbeModel::Parameters parameters() const { return model_.parameters(); }
 
   Trainee* trainee = nullptr;  // null while its process does not run
 
@@ -68,8 +69,9 @@ class Trial {
 
   TrainingTrialOutcome run();
   Duration now() const { return world_.now() - began_; }
-  // The peers that train at this moment and can reach this one.
-  std::size_t company_of(std::size_t peer) const;
+  // The peers that train at this moment and can reach this one. Unequal ones count as many equal
+  // ones as make their weighted mean change stand for all of their batches.
+  double company_of(std::size_t peer) const;
   // Null if no such fault of the peer is active.
   const TrainingFault* active(TrainingFault::Kind kind, std::size_t peer) const;
 
@@ -98,9 +100,8 @@ Duration Device::pause() {
 double Device::work() {
   const TrialPlan& plan = trial_.plan;
   const bool is_collective = plan.run.mode == TrainingMode::collective;
-  const std::size_t batches =
-      is_collective ? plan.peers * plan.run.period : trial_.company_of(index_);
-  model_.compute_gradients(static_cast<double>(batches));
+  model_.compute_gradients(is_collective ? static_cast<double>(plan.peers * plan.run.period)
+                                         : trial_.company_of(index_));
   spoil_batch();
   return samples_of_a_batch;
 }
@@ -136,7 +137,9 @@ void Device::settled(const StepReport& report, Duration) {
     const Range range = trainee->training().parameters_in(fragment_at(run, report.step));
     const std::vector<float> state = trainee->state();
     settled.shared.emplace();
-    for (std::size_t i = range.begin; i < range.end; ++i) settled.shared->at(i) = state[i];
+    for (std::size_t i = range.begin; i < std::min(range.end, latest_.size()); ++i) {
+      settled.shared->at(i) = state[i];
+    }
   }
   latest_ = model_.parameters();
   if (report.rounds.empty()) return;
@@ -163,20 +166,23 @@ const TrainingFault* Trial::active(TrainingFault::Kind kind, std::size_t peer) c
   return found == plan.faults.end() ? nullptr : &*found;
 }
 
-std::size_t Trial::company_of(std::size_t peer) const {
+double Trial::company_of(std::size_t peer) const {
   using enum TrainingFault::Kind;
   std::size_t border = 0;
   for (const TrainingFault& fault : plan.faults) {
     if (fault.kind == partition && fault.is_active(now())) border = fault.peer;
   }
-  std::size_t company = 1;
+  double speeds = 0;
+  double squares = 0;
   for (std::size_t other = 0; other < plan.peers; ++other) {
     const Trainee* const trainee = devices_[other]->trainee;
     const bool trains = trainee != nullptr && trainee->trains() &&
                         active(pause, other) == nullptr && active(freeze, other) == nullptr;
-    if (other != peer && trains && (other < border) == (peer < border)) ++company;
+    if (other != peer && !(trains && (other < border) == (peer < border))) continue;
+    speeds += plan.speed_of(other);
+    squares += plan.speed_of(other) * plan.speed_of(other);
   }
-  return company;
+  return speeds * speeds / squares;
 }
 
 void Trial::start(std::size_t peer, bool is_late) {
@@ -237,15 +243,17 @@ bool Trial::collect_ends() {
     if (!trainee->is_finished()) continue;
     const bool succeeded = trainee->training().has_final_state();
     checker.finished(peer, succeeded ? std::optional(devices_[peer]->parameters()) : std::nullopt);
-    if (plan.others_leave) kill(peer);
+    if (plan.others_leave && !devices_[peer]->trainee->participant().serves_late_peer()) kill(peer);
   }
   return all_ended;
 }
 
 TrainingTrialOutcome Trial::run() {
   for (std::size_t peer = 0; peer < plan.peers; ++peer) {
-    devices_.push_back(std::make_unique<Device>(*this, peer, world_.random().fork()));
-    world_.add_host();
+    devices_.push_back(std::make_unique<Device>(*this, plan, peer, world_.random().fork()));
+    const bool is_slow = plan.has(TrainingFault::Kind::slow_link, peer);
+    const double rate = NetworkModel().bytes_per_second / (is_slow ? 16 : 1);
+    world_.add_host({.bytes_per_second_up = rate, .bytes_per_second_down = rate});
   }
   for (std::size_t peer = 0; peer < plan.peers; ++peer) {
     if (!plan.has(TrainingFault::Kind::late_join, peer)) start(peer, false);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/mode_name.hpp"
 #include "base/random.hpp"
@@ -28,6 +29,13 @@ std::size_t draw_peers(Random& random) {
   const double draw = random.unit();
   if (draw < 0.01) return 5 + random.below(16);
   return draw < 0.08 ? 4 : draw < 0.33 ? 3 : 2;
+}
+
+// Only three or more can go on as a group without one of them. A tenth have 5 to 40.
+std::size_t draw_auto_peers(Random& random) {
+  const double draw = random.unit();
+  if (draw < 0.105) return 5 + random.below(draw < 0.01 ? 36 : 6);
+  return draw < 0.35 ? 4 : draw < 0.7 ? 3 : 2;
 }
 
 RunPlan draw_run(Random& random, std::uint64_t seed, bool streams) {
@@ -95,12 +103,28 @@ void add_bad_input(TrialPlan& plan, Random& random) {
   if (random.chance(0.3)) plan.faults.push_back({Kind::huge_batch, 0, between(random, 4s, 15s)});
 }
 
-}  // namespace
+// Peer 0 has the full speed. A slow link stands out only while two others are there.
+void make_unequal(TrialPlan& plan, Random& random) {
+  constexpr std::array speeds{1.0, 0.5, 0.25, 0.05};
+  if (random.chance(0.3)) {
+    plan.speeds = {1};
+    while (plan.speeds.size() < plan.peers)
+      plan.speeds.push_back(speeds[random.below(speeds.size())]);
+  }
+  const auto away = std::ranges::count_if(plan.faults, [](const TrainingFault& one) {
+    return one.kind == Kind::freeze || one.kind == Kind::kill || one.kind == Kind::late_join;
+  });
+  if (plan.peers < 3 + static_cast<std::size_t>(away) || !random.chance(0.2)) return;
+  plan.is_padded = true;
+  plan.run.layout += fmt::format("\nparameter padding [{}] real", ProbeModel::padding);
+  plan.bulk_weight = 5e4 / static_cast<double>(std::max<std::size_t>(plan.peers, 8));
+  const bool is_split = std::ranges::count(plan.faults, Kind::partition, &TrainingFault::kind) > 0;
+  if (!is_split) plan.faults.push_back({Kind::slow_link, plan.peers - 1, 0s, for_good});
+}
 
-TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
-  Random random(seed);
+TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const TrialChoice& choice) {
   TrialPlan plan;
-  plan.peers = choice.peers.value_or(draw_peers(random));
+  plan.peers = choice.peers.value_or(choice.is_auto ? draw_auto_peers(random) : draw_peers(random));
   plan.run = draw_run(random, seed, choice.streams);
   if (choice.is_auto) make_auto(plan, seed);
   const std::size_t last = plan.peers - 1;
@@ -125,6 +149,15 @@ TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
   return plan;
 }
 
+}  // namespace
+
+TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
+  Random random(seed);
+  TrialPlan plan = draw_with_equal_machines(random, seed, choice);
+  if (choice.is_auto) make_unequal(plan, random);
+  return plan;
+}
+
 bool TrialPlan::has(Kind kind, std::size_t peer) const {
   return std::ranges::any_of(
       faults, [&](const TrainingFault& fault) { return fault.kind == kind && fault.peer == peer; });
@@ -135,15 +168,17 @@ Duration TrialPlan::calm_from() const {
   for (const TrainingFault& fault : faults) {
     if (fault.lasts != for_good) calm = std::max(calm, fault.begins + fault.lasts);
   }
-  return calm;
+  // A slow link disturbs the rounds until its peer has left them.
+  return has(Kind::slow_link, peers - 1) ? calm + 10s : calm;
 }
 
 std::string TrialPlan::text() const {
-  constexpr std::array kinds{"pause",     "freeze",      "late join",  "kill",
-                             "partition", "NaN batches", "huge batch", "broken"};
+  constexpr std::array kinds{"pause",       "freeze",     "late join", "kill",     "partition",
+                             "NaN batches", "huge batch", "broken",    "slow link"};
   std::string text = fmt::format("{}, {} peers, overlap {}", name_of(run.mode), peers, run.overlap);
   if (run.fragments > 1) text += fmt::format(", {} fragments", run.fragments);
   if (run.codec == Codec::int4) text += ", int4";
+  if (!speeds.empty()) text += fmt::format(", speeds {}", speeds);
   for (const TrainingFault& fault : faults) {
     text += fmt::format("; {} of {} at {:.1f} s", kinds[static_cast<std::size_t>(fault.kind)],
                         fault.peer, seconds(fault.begins));

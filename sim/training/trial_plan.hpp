@@ -22,6 +22,7 @@ struct TrainingFault {
     nan_batches,  // every fifth batch has NaN gradients
     huge_batch,   // one batch has a huge, finite gradient
     broken,       // from now on the peer's optimizer makes steps that are far too large
+    slow_link,    // the peer's link is 16 times slower than the others'
   };
   Kind kind = Kind::pause;
   std::size_t peer = 0;
@@ -49,9 +50,12 @@ struct TrialPlan {
   std::optional<std::size_t> oversleeper;
   bool others_leave = false;
   double bulk_weight = 1;  // NetworkModel::bulk_weight: slow links make auto mode use fewer bits
+  std::vector<double> speeds{};  // of the peers' devices; none: all are 1
+  bool is_padded = false;        // the model
 
   static TrialPlan draw(std::uint64_t seed, const TrialChoice& choice = {});
 
+  double speed_of(std::size_t peer) const { return speeds.empty() ? 1 : speeds[peer]; }
   bool has(TrainingFault::Kind kind, std::size_t peer) const;
   // When the last fault ends that can keep peers apart. Zero if there is none.
   Duration calm_from() const;

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "average/slow_members.hpp"
 #include "base/codec_traits.hpp"
 #include "wire/provenance_messages.hpp"
 
@@ -87,9 +88,7 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   const MemberVerdict& verdict = verdict_.members[self_];
   for (double& weight : vector.weights) weight *= verdict.factor;
   own.weight *= verdict.factor;
-  own.tempo = common_tempo(members_);
-  if (submission_.is_auto_change) carry_residuals(vector);
-  if (submission_.is_auto_change) share_weight_by_digit(group, vector);
+  follow_tempo(group, vector);
   own.step_work = verdict_.step_work;
   for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
     own.gauges[gauge].usual = usual_after(members_, verdict_, self_, gauge, rules_.outlier_factor);
@@ -104,6 +103,16 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   if (rules_.what == Averaged::change) compare_replicas(group);
   if (group != nullptr && !group_for_state_) share_buffers(*group);
   note_warnings(group);
+}
+
+void Admission::follow_tempo(const Group* group, WeightedVector& vector) {
+  const std::optional<Tempo>& tempo = review_.provenance.tempo = common_tempo(members_);
+  if (!submission_.is_auto_change) return;
+  carry_residuals(vector);
+  share_weight_by_digit(group, vector);
+  if (group == nullptr || !tempo) return;
+  vector.results.resize(vector.weights.size());
+  is_narrowest_ = has_least_bandwidth(*group);
 }
 
 // A residual is a part of the model's movement, whatever the weights were. With its old weight,
@@ -257,6 +266,11 @@ void Admission::state_averaged(const RoundReport& report, Values state) {
   review_.provenance.has_state = true;
   review_.provenance.work = verdict_.best_work;
   review_.is_behind = false;
+}
+
+bool Admission::was_repaired() const {
+  const Values& own = submission_.state;
+  return !review_.state.empty() && review_.state.part(0, own.size()) != own;
 }
 
 Review Admission::review() const {

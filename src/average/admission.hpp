@@ -26,6 +26,7 @@ class Admission final : public Reviewer {
   std::optional<Codec> codec() const override;
   bool needs_group_again() const override { return group_for_state_.has_value(); }
   void round_ended(const RoundReport& report) override;
+  void keep_results(std::vector<SharedBytes> results) override { results_ = std::move(results); }
 
   // After the last round: its group, if replicas differ there and a member brought a good state.
   // All members then average state_to_give(), and tell state_averaged() of the result. At a check
@@ -35,9 +36,14 @@ class Admission final : public Reviewer {
   void state_averaged(const RoundReport& report, Values state);
 
   Review review() const;
+  // Of a change in auto mode.
+  std::vector<SharedBytes> take_results() { return std::move(results_); }
+  bool is_narrowest() const { return is_narrowest_; }  // in the last group
+  bool was_repaired() const;
 
  private:
   void note_warnings(const Group* group);
+  void follow_tempo(const Group* group, WeightedVector& vector);
   void carry_residuals(WeightedVector& vector) const;
   void share_weight_by_digit(const Group* group, WeightedVector& vector);
   void compare_replicas(const Group* group);
@@ -55,7 +61,9 @@ class Admission final : public Reviewer {
   double members_per_digit_ = 1;  // in the previous group
   double with_own_digit_ = 1;
   std::uint32_t rounds_ = 0;
+  std::vector<SharedBytes> results_;
   // Of the latest round.
+  bool is_narrowest_ = false;
   std::vector<Provenance> members_;
   std::size_t self_ = 0;
   GroupVerdict verdict_;

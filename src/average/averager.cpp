@@ -52,6 +52,7 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
   surveyor_.when_changed([this] { move_to_coming_shape(); });
   if (keeps_groups_) {
     all_reduce_.expect_overlap();
+    matchmaking_.expect_frequent_steps();
     surveyor_.notice_holes();
     choice_.close_holes();
   }
@@ -74,6 +75,7 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
     if (sets_residuals_aside(reviewer)) travel.debts[request.fragment].set_aside(vector);
     if (request.keep_each_round) kept.push_back(vector.values);
   }
+  if (reviewer) reviewer->keep_results(std::move(vector.results));
   if (clock_ == report.step) co_await conclude_step(request.unhurried);
   leave();
   report.duration = network_.loop().now() - began;
@@ -94,6 +96,7 @@ Task<> Averager::conclude_step(bool is_unhurried) {
 
 void Averager::enter() {
   gate_.enter();
+  asked_for_ = 0;
   matchmaking_.set_busy(keeps_groups_);
 }
 
@@ -294,6 +297,10 @@ Search Averager::search_for(RoundTime time) {
   search.digits = choice_.fewer_digits(choice_.shape());
   search.everybody = choice_.everybody();
   search.keeps_group = keeps_group();
+  // The live peers include those that catch up, follow or are frozen.
+  if (keeps_group() && matchmaking_.kept().has_group()) {
+    search.everybody = std::min(search.everybody, matchmaking_.kept().expected().size() + 1);
+  }
   search.awaits_busy = keeps_groups_;
   search.oldest_digit = claims_.key().oldest_digit();
   search.guests_expected = patience_.expects_guests();

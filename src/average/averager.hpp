@@ -81,6 +81,18 @@ class Averager {
   // Whether it is held at this moment: nobody contests it any more.
   bool is_placed() const { return claims_.is_settled(); }
 
+  // These require that no step is under way, and that groups wait for busy peers.
+  // Nobody is to wait for this peer any more.
+  void stand_aside();
+  // The others are to wait for it before their next step. Call it again if they go on all the same.
+  // `settled`: a step that they have made.
+  void ask_to_be_awaited(std::uint64_t settled = 0);
+  bool has_asked() const { return asked_for_ > 0; }
+  // Whether they wait, or have had the time to hear of it and have begun no step since.
+  bool was_heard() const;
+  // The last step that they make without it, as far as is known.
+  std::uint64_t steps_before_awaited() const;
+
   // Until step() may be called.
   Task<> await_turn() { return gate_.until_open(); }
   // Whether the next step could run beside another one, as far as is known.
@@ -229,6 +241,8 @@ class Averager {
   RoundObserver* observer_ = nullptr;
   Reviewer* reviewer_ = nullptr;  // of the latest step
   std::uint64_t clock_ = 0;
+  std::uint64_t asked_for_ = 0;  // the step in which it has asked to be awaited
+  Time asked_at_{};
   Time step_began_{};
   Time last_round_began_{};  // its group stood, or was given up
   Duration waited_{0};       // for the groups of this step

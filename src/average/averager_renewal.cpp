@@ -17,6 +17,38 @@ Task<std::optional<Group>> Averager::renew_group(RoundTime time) {
   co_return group;
 }
 
+void Averager::stand_aside() {
+  asked_for_ = 0;
+  matchmaking_.stand_aside();
+  choice_.claim_on(nullptr);
+  claims_.give_up_claim();
+}
+
+// A kept group hears of this peer directly, and the groups of a grid find its claim.
+void Averager::ask_to_be_awaited(std::uint64_t settled) {
+  const bool has_missed_it = asked_for_ < newest_step() || asked_for_ <= settled;
+  if (has_missed_it) {
+    learn_clock(std::max(settled, steps_before_awaited()));
+    asked_for_ = clock_ + 1;
+    asked_at_ = network_.loop().now();
+    if (!claims_.stands_for({asked_for_, 0})) {
+      choice_.claim_on(coming_shape());
+      claim(choice_.place_on(choice_.claimed(), network_.id()));
+    }
+  }
+  matchmaking_.knock(clock_, grid().dimensions() == 1);
+}
+
+bool Averager::was_heard() const {
+  if (newest_step() >= asked_for_) return steps_before_awaited() < newest_step();
+  return network_.loop().now() > asked_at_ + 4 * network_.usual_round_trip();
+}
+
+std::uint64_t Averager::steps_before_awaited() const {
+  const std::uint64_t newest = newest_step();
+  return matchmaking_.awaited_in() == newest && newest > clock_ ? newest - 1 : newest;
+}
+
 void Averager::review_group(const RoundReport& report) {
   KeptGroup& kept = matchmaking_.kept();
   kept.round_ended(report);

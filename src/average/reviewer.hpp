@@ -24,6 +24,8 @@ class Reviewer {
   virtual std::optional<Codec> codec() const { return std::nullopt; }
   // Whether this group will also average a state, before any other step.
   virtual bool needs_group_again() const = 0;
+  // After the last round: WeightedVector::results.
+  virtual void keep_results(std::vector<SharedBytes> /*results*/) {}
   virtual void round_ended(const RoundReport& report) = 0;
 };
 

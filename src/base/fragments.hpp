@@ -23,6 +23,10 @@ inline bool has_anchor(TrainingMode mode) {
   return mode == TrainingMode::outer || mode == TrainingMode::automatic;
 }
 
+// Whether all peers hold the same parameters between steps, and average changes of them.
+inline bool has_replicas(const RunPlan& plan) { return plan.mode != TrainingMode::moshpit_sgd; }
+inline bool makes_local_steps(const RunPlan& plan) { return plan.mode != TrainingMode::collective; }
+
 // Of the state: the anchor, and in outer mode its momentum.
 inline std::uint64_t values_per_parameter(const RunPlan& plan) {
   return plan.mode == TrainingMode::outer ? 2 : 1;
@@ -86,6 +90,11 @@ inline bool is_check(const RunPlan& plan, std::uint64_t step) {
 // steps follow, in which the peers come to agree.
 inline bool is_closing(const RunPlan& plan, std::uint64_t step) {
   return plan.steps > 0 && step >= plan.steps + plan.fragments;
+}
+
+// Whether every fragment has been through a closing step after this one.
+inline bool is_final_step(const RunPlan& plan, std::uint64_t step) {
+  return step >= plan.fragments && is_closing(plan, step + 1 - plan.fragments);
 }
 
 inline bool replaces_local_values(const RunPlan& plan) {

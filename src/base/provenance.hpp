@@ -10,7 +10,8 @@
 #include <vector>
 
 #include "base/costs.hpp"
-#include "moshpit/values.hpp"
+#include "base/follower_work.hpp"
+#include "moshpit/peer.hpp"
 
 namespace moshpit {
 
@@ -70,6 +71,7 @@ struct Submission {
   Values state;
   Values buffers{};             // only at a check, and in auto mode
   bool is_auto_change = false;  // its norm was measured as it was written, so it is finite
+  bool overlaps = false;        // the previous step is not settled yet
 };
 
 struct TrainingWarning {
@@ -91,6 +93,12 @@ struct Review {
   Duration round_trip{0};      // this peer's usual one
   double bandwidth_limit = 0;  // this peer's, in bytes a second; 0: none
   bool can_overlap = false;    // the next steps may each begin before the previous one has ended
+
+  // Only in auto mode (docs/internals/rejoining.md).
+  bool is_outside = false;                  // this peer takes no part in the rounds
+  bool is_too_old = false;                  // its sponsor has not used its work
+  std::optional<RunState> run_state;        // instead of rounds: what it has caught up with
+  std::vector<FollowerWork> follower_work;  // for its next contributions
 };
 
 }  // namespace moshpit

@@ -201,6 +201,24 @@ void Matchmaking::follow_kept() {
   }
 }
 
+void Matchmaking::stand_aside() {
+  attending_ = Attending::aside;
+  awaited_in_ = 0;
+  kept_.keep(std::nullopt);
+}
+
+void Matchmaking::knock(std::uint64_t step, bool tells_kept_group) {
+  attending_ = Attending::busy;
+  kept_.keep(std::nullopt);
+  left_out_ = step;
+  const bool is_news = std::exchange(knocked_in_, newest_step_seen()) != newest_step_seen();
+  if (!tells_kept_group || !is_news) return;
+  const Renewal renewal{Renewal::Kind::searching, {step, 0}};
+  for (const Contact& peer : network_.connected_peers()) {
+    if (!network_.is_observer(peer.id)) tell(peer.id, renewal);
+  }
+}
+
 bool Matchmaking::expects_host() const {
   return std::ranges::any_of(kept_.expected(), [this](const PeerId& peer) {
     const auto contact = network_.contact_of(peer);
@@ -332,12 +350,16 @@ MatchAnswer Matchmaking::answer_for_another_key(const Contact& from,
                                                 const MatchQuestion& question) {
   MatchAnswer answer;
   const RoundTime latest = maker_ ? maker_->search().time : RoundTime{};
-  const bool past = maker_ && question.time <= latest;
+  const bool is_left_out = left_out_ > 0 && question.time.step <= left_out_;
+  const bool past =
+      attending_ == Attending::aside || is_left_out || (maker_ && question.time <= latest);
   answer.reply = past ? MatchReply::elsewhere : MatchReply::later;
   if (!past) early_.remember(now(), question.key, from);
   // To a later round of the same step it comes as soon as it can.
   if (question.time.step > latest.step) answer.remaining = std::max(comes_ - now(), Duration{0});
-  if (!past && is_busy_) answer.remaining = std::max(answer.remaining, round_may_last);
+  if (past) return answer;
+  if (attending_ == Attending::busy) answer.remaining = std::max(answer.remaining, round_may_last);
+  if (question.time.round == 0) awaited_in_ = std::max(awaited_in_, question.time.step);
   return answer;
 }
 

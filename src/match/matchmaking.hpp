@@ -64,6 +64,7 @@ class Matchmaking final : public Service {
 
   // The run was at this step when this peer joined it. What others say is measured by it.
   void learn_clock(std::uint64_t step);
+  void expect_frequent_steps() { clock_.expect_frequent_steps(); }
 
   // This peer begins the step. The others hear of it: peers that still look for a group of an
   // earlier step stop waiting.
@@ -73,7 +74,13 @@ class Matchmaking final : public Service {
   void comes_at(Time time) { comes_ = time; }
 
   // While it is busy, this peer asks those that search for a later round to wait for it.
-  void set_busy(bool is_busy) { is_busy_ = is_busy; }
+  void set_busy(bool is_busy) { attending_ = is_busy ? Attending::busy : Attending::idle; }
+  // Until then, or until knock(), it tells them not to wait.
+  void stand_aside();
+  // It is busy, and will come to the first step after this one that waits for it.
+  void knock(std::uint64_t step, bool tells_kept_group);
+  // The newest step in whose first round it has asked somebody to wait.
+  std::uint64_t awaited_in() const { return awaited_in_; }
 
   // Until some peer has mentioned a step newer than this one; earlier if the deadline comes.
   Task<> await_newer_step(std::uint64_t step, Time deadline);
@@ -94,6 +101,7 @@ class Matchmaking final : public Service {
 
  private:
   class Scope;
+  enum class Attending : std::uint8_t { idle, busy, aside };
 
   void begin(const Search& search, Scope& scope);
   void end();
@@ -136,7 +144,10 @@ class Matchmaking final : public Service {
   EarlyQuestions early_;
   LateRounds late_;
   Time comes_{};
-  bool is_busy_ = false;
+  Attending attending_ = Attending::idle;
+  std::uint64_t awaited_in_ = 0;
+  std::uint64_t left_out_ = 0;  // this peer comes to no step up to this one
+  std::uint64_t knocked_in_ = 0;
   RunClock clock_;
   std::function<void(const RoundId&, const PeerId&)> declined_;
   Event changed_;

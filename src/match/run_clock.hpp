@@ -21,6 +21,9 @@ class RunClock {
   // This peer has come to the step: it begins it, or joined the run at it.
   void come_to(std::uint64_t step) { own_step_ = std::max(own_step_, step); }
 
+  // Auto mode makes a small jump's steps within seconds.
+  void expect_frequent_steps() { small_jump_ = 16 * small_jump; }
+
   // True if the step is newer than all before.
   bool advance(std::uint64_t step) {
     if (step <= newest_) return false;
@@ -30,14 +33,16 @@ class RunClock {
 
   // Whether one peer's word is not enough. Measured from what others have said, many small jumps
   // would make a large one. What is known already comes back from everybody who was told.
-  bool is_far(std::uint64_t step) const { return step > std::max(own_step_ + small_jump, newest_); }
+  bool is_far(std::uint64_t step) const {
+    return step > std::max(own_step_ + small_jump_, newest_);
+  }
 
   // Whether a step that is far is believed all the same: a second peer tells of one as far, or the
   // same one goes on from there, as one that made many steps alone and is back. Unless nobody else
   // is there to tell: this peer has links to so many.
   bool is_seconded(const PeerId& from, std::uint64_t step, Time now, std::size_t links) {
     const auto before = far_step_;
-    const bool as_far = before && step <= before->step + small_jump;
+    const bool as_far = before && step <= before->step + small_jump_;
     const bool goes_on = as_far && before->teller == from && step >= before->step;
     far_step_ = FarStep{from, step, goes_on ? before->since : now};
     if (as_far && before->teller != from) return true;
@@ -60,6 +65,7 @@ class RunClock {
     Time since;
   };
 
+  std::uint64_t small_jump_ = small_jump;
   std::uint64_t newest_ = 0;
   std::uint64_t own_step_ = 0;
   std::optional<FarStep> far_step_;

@@ -58,7 +58,8 @@ bool used_by_rounds(std::uint8_t protocol) {
   return protocol != static_cast<std::uint8_t>(Protocol::directory);
 }
 
-Priority priority_of(ByteView payload) {
+Priority priority_of(std::uint8_t protocol, ByteView payload) {
+  if (protocol == static_cast<std::uint8_t>(Protocol::pieces)) return Priority::bulk;
   return payload.size() <= small_limit ? Priority::control : Priority::bulk;
 }
 
@@ -209,10 +210,10 @@ bool Conversation::take_question(Question question) {
   return waiting_.size() <= waiting_limit && waiting_bytes_ <= allowance(waiting_bytes_limit);
 }
 
-void Conversation::answer(std::uint32_t id, Bytes answer) {
+void Conversation::answer(std::uint8_t protocol, std::uint32_t id, Bytes answer) {
   MOSHPIT_ASSERT(answering_ > 0);
   MOSHPIT_ASSERT(answer.size() <= message_limit);
-  const Priority priority = priority_of(answer);
+  const Priority priority = priority_of(protocol, answer);
   owe(answer.size());
   send({FrameKind::answer, 0, id}, std::move(answer), priority);
   --answering_;
@@ -268,7 +269,7 @@ void Conversation::ask(std::uint8_t protocol, Bytes question, Fulfilment<Result<
   pulse_.asked(loop_.now());
   const std::uint32_t id = next_question_++;
   asked_.add(id, std::move(answer));
-  const Priority priority = priority_of(question);
+  const Priority priority = priority_of(protocol, question);
   send({FrameKind::question, protocol, id}, std::move(question), priority);
 }
 

@@ -82,7 +82,7 @@ class Conversation {
   void ask(std::uint8_t protocol, Bytes question, Fulfilment<Result<Bytes>> answer);
   void tell(std::uint8_t protocol, Frame message, Priority priority);
   // Once for every question the owner was asked.
-  void answer(std::uint32_t id, Bytes answer);
+  void answer(std::uint8_t protocol, std::uint32_t id, Bytes answer);
   void drain(std::size_t bytes, Time deadline, Fulfilment<bool> drained);
   std::optional<std::size_t> on_its_way() { return link_->on_its_way(); }
   Time still_coming() const { return link_->reads_slowly() ? link_->last_moved() : Time{}; }

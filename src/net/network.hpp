@@ -42,6 +42,8 @@ enum class Protocol : std::uint8_t {
   meeting = 8,
   probe = 9,
   relay = 10,
+  replica = 11,
+  pieces = 12,  // has bulk priority, however short a question or answer is
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or

@@ -13,22 +13,25 @@ constexpr std::size_t unread_by_watcher_limit = std::size_t{1} << 20;
 // Answers when the task that holds it is done, also if it was cancelled: the other side counts on
 // one answer a question.
 struct Network::State::Reply {
-  Reply(State& owner, LinkId link_id, std::uint32_t question)
-      : state(&owner), link(link_id), id(question) {}
+  Reply(State& owner, LinkId link_id, std::uint8_t service, std::uint32_t question)
+      : state(&owner), link(link_id), protocol(service), id(question) {}
   Reply(Reply&& other) noexcept
       : state(std::exchange(other.state, nullptr)),
         link(other.link),
+        protocol(other.protocol),
         id(other.id),
         answer(std::move(other.answer)) {}
   Reply& operator=(Reply&&) = delete;
   ~Reply() {
     if (!state) return;
     const auto asker = state->conversations_.find(link);
-    if (asker != state->conversations_.end()) asker->second->answer(id, std::move(answer));
+    if (asker != state->conversations_.end())
+      asker->second->answer(protocol, id, std::move(answer));
   }
 
   State* state;
   LinkId link;
+  std::uint8_t protocol;
   std::uint32_t id;
   Bytes answer;
 };
@@ -68,11 +71,12 @@ void Network::State::asked(Conversation& by, std::uint8_t protocol, std::uint32_
                            Bytes question) {
   Served* known = served(protocol);
   const bool watches = by.is_of_watcher();
-  if (!known || (watches && by.backlog() > unread_by_watcher_limit)) return by.answer(id, {});
+  if (!known || (watches && by.backlog() > unread_by_watcher_limit))
+    return by.answer(protocol, id, {});
   Service& service = known->service;
   Task<Bytes> answering = watches ? service.answer_watcher(by.peer(), std::move(question))
                                   : service.answer(by.theirs().sender, std::move(question));
-  known->answers.spawn(send_answer(std::move(answering), Reply(*this, by.id(), id)));
+  known->answers.spawn(send_answer(std::move(answering), Reply(*this, by.id(), protocol, id)));
 }
 
 Task<> Network::State::send_answer(Task<Bytes> task, Reply reply) {

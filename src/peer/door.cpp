@@ -133,7 +133,7 @@ bool Peer::Door::start_hashing_on_demand() try {
 
 void Peer::Door::defer(RunState state) {
   offered_.reset();
-  state.more.insert(state.more.begin(), std::exchange(state.values, {}));
+  if (!state.values.empty()) state.more.insert(state.more.begin(), std::exchange(state.values, {}));
   const auto hash = [this](const RunState& wanted) {
     const std::lock_guard lock(demanding_);
     demand_.to_hash = wanted;
@@ -316,6 +316,7 @@ Snapshot Peer::Door::snapshot() {
     snapshot.bytes_sent = network.counters().bytes_sent;
     snapshot.bytes_received = network.counters().bytes_received;
     snapshot.download = participant.download_progress();
+    snapshot.serves_late_peer = participant.serves_late_peer();
     return snapshot;
   });
 }

@@ -118,6 +118,7 @@ PeerHealth MemberProgress::health() const {
   const Time now = network_.loop().now();
   PeerHealth health = log_.health(now);
   health.name = name_;
+  health.time_use = time_use_;
   health.activity = activity_;
   if (activity_ != Activity::training) health.activity_time = now - activity_began_;
   if (explain_ && health.activity_time >= worth_explaining) health.waiting_for = explain_();
@@ -298,6 +299,9 @@ bool MemberProgress::is_awaited(const Standing& standing, std::uint64_t step) co
 
 bool MemberProgress::is_behind(const Standing& standing, std::uint64_t step) const {
   const Progress& progress = standing.progress;
+  const Activity activity = progress.health.activity;
+  const bool is_outside = activity == Activity::downloading || activity == Activity::following;
+  if (plan_.mode == TrainingMode::automatic && is_outside) return false;
   return !progress.left && progress.step < step && standing.member.id != network_.id();
 }
 

@@ -42,6 +42,7 @@ class MemberProgress {
   // The others hear of whom it lost, and how its rounds went.
   void step_ended(const StepOutcome& outcome);
   void note_checkpoint(std::uint64_t step);
+  void note_time_use(const TimeUse& use) { time_use_ = use; }
   // What this peer does from now on. `explain` gives the details whenever a record is made.
   void turn_to(Activity activity, std::function<std::string()> explain = {});
 
@@ -89,6 +90,7 @@ class MemberProgress {
   Progress progress_;  // to be told
   Event news_;         // some of it has not been
   std::string name_;
+  TimeUse time_use_;
   HealthLog log_;
   Activity activity_ = Activity::training;
   Time activity_began_{};

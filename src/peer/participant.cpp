@@ -67,6 +67,8 @@ void Participant::become_member(RunPlan plan) {
   averager_.emplace(network_, directory_, std::move(options));
   plan_ = std::move(plan);
   progress_.emplace(network_, directory_, run_, *plan_, *averager_, name_);
+  if (plan_->mode == TrainingMode::automatic && plan_->fragments > 1)
+    attendance_.emplace(network_, *plan_, *averager_, *progress_);
   helper_contacts_.emplace(network_, tunnels_, directory_);
   donor_.offer_plan([this] {
     return PlanAnswer{*plan_, averager_->steps_over(), averager_->shapes()};
@@ -135,12 +137,13 @@ std::optional<Download> Participant::take_unfinished_download() {
 }
 
 std::optional<DownloadProgress> Participant::download_progress() const {
-  if (!catch_up_) return std::nullopt;
+  if (!catch_up_) return attendance_ ? attendance_->download_progress() : std::nullopt;
   return catch_up_->download().progress();
 }
 
 Donor::Leftovers Participant::defer_state(RunState state,
                                           std::function<void(const RunState&)> hash) {
+  note_replica(state);
   Donor::Leftovers leftovers = donor_.defer(std::move(state), std::move(hash));
   if (progress_) progress_->note_state(donor_.newest());
   return leftovers;
@@ -153,7 +156,23 @@ std::vector<HashedState> Participant::offer_state(std::uint64_t step, HashedStat
   return unneeded;
 }
 
+Task<Review> Participant::catch_up(RunState own) {
+  if (!attendance_ || averager_->newest_step() == 0) co_return Review();
+  auto review = co_await attendance_->join(std::move(own));
+  co_return review;
+}
+
 Task<StepOutcome> Participant::average(StepRequest request) {
+  if (attendance_) {
+    auto instead = co_await attendance_->divert(request);
+    if (instead) co_return *std::move(instead);
+  }
+  auto outcome = co_await average_in_rounds(std::move(request));
+  if (attendance_) attendance_->leave_rounds();
+  co_return outcome;
+}
+
+Task<StepOutcome> Participant::average_in_rounds(StepRequest request) {
   const bool next = request.step == 0;
   if (next && keeps_up_.running() == 0) {
     most_left_out_ *= 2;  // it had not stopped: it averages that seldom
@@ -172,7 +191,7 @@ Task<StepOutcome> Participant::average(StepRequest request) {
   const std::uint64_t newest = averager_->newest_step();
   const bool is_called = !next && is_last(newest);
   if (averager_->steps_begun() > outcome.report.step) co_return outcome;  // beside this one
-  if (newest <= outcome.report.step || is_called) co_return outcome;
+  if (newest <= outcome.report.step || is_called || (attendance_ && !next)) co_return outcome;
   again.values = std::move(outcome.values);
   auto with_the_others = co_await average_once(std::move(again));
   co_return with_the_others;
@@ -245,6 +264,7 @@ Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
   review.can_overlap = averager_->can_overlap();
   review.round_trip = network_.usual_round_trip();
   review.bandwidth_limit = network_.line_limit();
+  if (attendance_) attendance_->step_ended(outcome.report, admission, review);
   outcome.review = std::make_shared<const Review>(std::move(review));
   co_return outcome;
 }

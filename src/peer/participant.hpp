@@ -19,6 +19,7 @@
 #include "net/dial_back.hpp"
 #include "net/network.hpp"
 #include "net/tunnels.hpp"
+#include "peer/attendance.hpp"
 #include "peer/entrance.hpp"
 #include "peer/helper_contacts.hpp"
 #include "peer/member_progress.hpp"
@@ -61,6 +62,14 @@ class Participant {
   Donor::Leftovers defer_state(RunState state, std::function<void(const RunState&)> hash);
   std::size_t states_offered() const { return donor_.states(); }
   Donor& donor() { return donor_; }
+  bool serves_late_peer() const {
+    return donor_.has_taker() || (attendance_ && attendance_->expects_late_peer());
+  }
+  // As Attendance::join() and note(). They do nothing outside auto mode.
+  Task<Review> catch_up(RunState own);
+  void note_replica(const RunState& replica) {
+    if (attendance_) attendance_->note(replica);
+  }
 
   // One averaging step. An outcome without rounds if the run has come to a step that averages
   // something else (averaged_at): what to average must be chosen anew then.
@@ -71,6 +80,7 @@ class Participant {
   void publish(std::uint64_t local_steps, double loss) { progress_->publish(local_steps, loss); }
   void note_data(std::uint64_t digest) { progress_->note_data(digest); }
   void note_checkpoint(std::uint64_t step) { progress_->note_checkpoint(step); }
+  void note_time_use(const TimeUse& use) { progress_->note_time_use(use); }
   void note_work(double samples, double samples_per_second) {
     progress_->note_work(samples, samples_per_second);
   }
@@ -97,6 +107,7 @@ class Participant {
 
  private:
   Task<> take_place(Time deadline);
+  Task<StepOutcome> average_in_rounds(StepRequest request);
   Task<StepOutcome> average_once(StepRequest request);
   Task<StepOutcome> average_reviewed(StepRequest request);
   Task<> await_next_step(std::uint64_t step);
@@ -119,6 +130,7 @@ class Participant {
   std::optional<RunPlan> plan_;
   std::optional<Averager> averager_;
   std::optional<MemberProgress> progress_;
+  std::optional<Attendance> attendance_;
   std::optional<HelperContacts> helper_contacts_;
   std::optional<std::uint64_t> place_;  // that it was told to take
   // Who leaves out so many steps in a row has stopped, and the others wait for it at each of them.

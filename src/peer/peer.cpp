@@ -199,6 +199,10 @@ Result<RunState> Peer::download_state(Duration patience, Values own) {
   });
 }
 
+Review Peer::catch_up(RunState own) {
+  return door_->run(Review(), [&](Participant& one, Time) { return one.catch_up(std::move(own)); });
+}
+
 void Peer::publish_progress(std::uint64_t local_steps, double loss) {
   door_->tell([=](Participant& participant) { participant.publish(local_steps, loss); });
 }
@@ -209,6 +213,10 @@ void Peer::publish_data_digest(std::uint64_t digest) {
 
 void Peer::publish_checkpoint(std::uint64_t step) {
   door_->tell([=](Participant& participant) { participant.note_checkpoint(step); });
+}
+
+void Peer::publish_time_use(const TimeUse& use) {
+  door_->tell([=](Participant& participant) { participant.note_time_use(use); });
 }
 
 void Peer::note_work(double samples, double samples_per_second) {

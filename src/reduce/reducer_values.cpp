@@ -55,6 +55,7 @@ void Reducer::assign(std::size_t chunk, WeightedVector& vector) {
     if (!results_.in_place()) results_.make_room(std::move(spare));
   }
   if (averaged(chunk)) vector.weights[chunk] = results_.header(chunk).weight;
+  if (averaged(chunk) && !vector.results.empty()) vector.results[chunk] = results_.encoded(chunk);
   vector.values = results_.put_into(std::move(vector.values), chunk);
 }
 

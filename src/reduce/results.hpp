@@ -44,6 +44,9 @@ class Results {
   // Requires, as all below: it is here.
   const ChunkHeader& header(std::size_t chunk) const { return *headers_[chunk]; }
   Frame frame(std::size_t chunk) const;
+  SharedBytes encoded(std::size_t chunk) const {
+    return in_place() ? SharedBytes() : encoded_[chunk];
+  }
 
   // The vector in which the means lie, as long as others are answered from there.
   Values held() const { return means_.values(); }

@@ -26,6 +26,9 @@ class RoundTraffic {
   void drained(std::size_t to, std::size_t window);
   // `chunk_bytes_received`: from all members, since the round began.
   void came(std::size_t from, std::size_t bytes, std::uint64_t chunk_bytes_received);
+  void contribution_came(std::size_t from) {
+    lines_[from].contributed = network_.loop().now() - start_;
+  }
   // The member's frame was the last one that a chunk of this peer's slice waited for.
   void completed_by(std::size_t member);
 
@@ -48,6 +51,7 @@ class RoundTraffic {
     std::uint64_t came = 0;
     Time last_came{};
     Duration waited{0};
+    Duration contributed{0};
   };
 
   Network& network_;

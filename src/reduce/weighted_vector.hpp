@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <vector>
 
+#include "base/shared_bytes.hpp"
 #include "moshpit/values.hpp"
 
 namespace moshpit {
@@ -26,6 +27,8 @@ struct WeightedVector {
   // The ascending offsets at which tensors begin, and with them the blocks of a codec. All members
   // have the same ones. None: the vector is one tensor.
   std::vector<std::size_t> tensor_starts;
+  // One a chunk, if the caller wants them: the compressed frame that its values were read from.
+  std::vector<SharedBytes> results;
 
   WeightedVector() = default;
   // How many times its residuals a chunk contributes.

@@ -26,6 +26,21 @@ void for_each_fetched(const RunPlan& plan, const TrainedModel& model, std::span<
   }
 }
 
+ValueStream fetched(const RunPlan& plan, const TrainedModel& model, std::span<float> values) {
+  return [&, values](const ValueSink& sink) { for_each_fetched(plan, model, values, sink); };
+}
+
+// The anchors, and the model's own buffers if they are sound.
+ValueStream shared_state_of(Training& training, const RunPlan& plan, const TrainedModel& model,
+                            bool is_sound) {
+  std::vector<Values> parts = training.state_to_offer();
+  if (is_sound) {
+    parts.resize(plan.fragments);
+    parts.emplace_back(std::vector(model.statistics.begin(), model.statistics.end()));
+  }
+  return [parts](const ValueSink& sink) { std::ranges::for_each(parts, sink); };
+}
+
 }  // namespace
 
 CheckpointSource checkpoint_of(AutoTraining& training, const TrainedModel& model,
@@ -40,18 +55,19 @@ CheckpointSource checkpoint_of(AutoTraining& training, const TrainedModel& model
     for_each_fetched(plan, model, model.parameters, sink);
     sink(model.statistics);
   };
-  const ValueStream shared_state =
-      [parts = training.training().state_to_offer()](const ValueSink& sink) {
-        for (const Values& part : parts) sink(part);
-      };
-  add_section(source, state_section, is_sound ? own_state : shared_state);
+  const ValueStream shared_state = shared_state_of(training.training(), plan, model, is_sound);
+  // From the shared state, a peer that returns soon needs only the results that it has missed.
+  const bool has_both = is_sound && training.shares_its_state();
+  add_section(source, state_section, is_sound && !has_both ? own_state : shared_state);
+  if (has_both) {
+    source.head.notes.emplace_back(period_samples_note, std::to_string(training.latest_batch()));
+    add_section(source, local_section, fetched(plan, model, model.parameters));
+  }
   if (!model.attachments.empty()) {
     add_section(source, attachments_section, stream_of(model.attachments));
   }
   if (!is_sound || model.optimizer_state.empty()) return source;
-  add_section(source, optimizer_section, [&](const ValueSink& sink) {
-    for_each_fetched(plan, model, model.optimizer_state, sink);
-  });
+  add_section(source, optimizer_section, fetched(plan, model, model.optimizer_state));
   return source;
 }
 

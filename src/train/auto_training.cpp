@@ -1,9 +1,11 @@
 #include "train/auto_training.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
+#include "train/attachments.hpp"
 #include "train/model_memory.hpp"
 #include "train/step_effect.hpp"
 
@@ -27,6 +29,7 @@ AutoTraining::AutoTraining(const RunPlan& plan, TrainedModel model, std::uint64_
       shadow_(plan, std::move(model)),
       training_(plan, shadow_.trained(), steps_begun, Training::Standing::level, now),
       meter_(plan.fragments),
+      follower_(plan),
       turns_(plan.fragments),
       latest_fragment_(fragment_at(plan, steps_begun)) {}
 
@@ -34,7 +37,10 @@ void AutoTraining::add_batch(double samples, Time now) {
   ++local_steps_;
   if (samples == 0) return;
   // Other peers' steps during this batch ran beside it, so it does not count on top of them.
-  if (!is_last(position_before_batch_)) training_.reach(position_before_batch_ + 1);
+  // A follower's steps count less than a member's, and must not hurry the run to its end.
+  if (!is_last(position_before_batch_) && !training_.is_outside()) {
+    training_.reach(position_before_batch_ + 1);
+  }
   position_before_batch_ = training_.position();
   meter_.local_step_ended(now);
   if (!has_finite_gradients(model())) {
@@ -66,6 +72,7 @@ void AutoTraining::replace_model() {
   shadow_.replace_model();
   latest_fragment_ = fragment_at(plan_, training_.steps_begun());
   position_before_batch_ = training_.position();
+  shadow_.thaw();
   shadow_.exchange({});  // last, because a step may begin in its callbacks
 }
 
@@ -79,10 +86,13 @@ FragmentSet AutoTraining::fragments_due(Time now) const {
   for (std::uint32_t ahead = 1; ahead <= plan_.fragments; ++ahead) {
     const std::uint32_t fragment = (latest_fragment_ + ahead) % plan_.fragments;
     start = std::max({start, now, earliest_turn(fragment)});
-    const bool is_near = start <= horizon || turns_[fragment].steps == 0;
+    const bool is_near =
+        training_.is_outside() ? ahead == 1 : start <= horizon || turns_[fragment].steps == 0;
     // While a step is late, its fragment is handed over again, ever less often.
     due[fragment] =
         is_near && 3 * shadow_.steps_ahead(fragment) > shadow_.steps_handed_over(fragment);
+    // The closing steps may begin before the caller is back.
+    if (is_last(training_.position()) && shadow_.steps_ahead(fragment) > 0) due.set(fragment);
     start += step;
   }
   return due;
@@ -170,17 +180,27 @@ Codec AutoTraining::codec_for(std::uint32_t fragment, Time now) const {
   return codec_after(agreed_->costs, std::min(age, time_of(training_.position())));
 }
 
+// A follower leaves out whole periods, so that its fragments still take turns.
+std::uint64_t AutoTraining::next_step(const Run& run) const {
+  const std::uint64_t next = training_.latest_step() + 1;
+  const std::uint64_t missed = std::max(next, run.newest_step) - next;
+  return next + missed - (training_.is_outside() ? missed % plan_.fragments : 0);
+}
+
 StepRequest AutoTraining::begin(const Run& run) {
-  const std::uint64_t number = std::max(training_.latest_step() + 1, run.newest_step);
+  const std::uint64_t number = next_step(run);
   latest_fragment_ = fragment_at(plan_, number);
   is_hurried_ = false;
   const Codec codec = codec_for(latest_fragment_, run.now);
+  const Duration since = run.now - turns_[latest_fragment_].began;
   training_.add_work(latest_fragment_, take_work(latest_fragment_, run.now));
-  StepRequest request = training_.begin(run);
+  StepRequest request = training_.begin({std::min(number, run.newest_step), false, run.now});
   shadow_.follow_discard();
   turns_[latest_fragment_].weight = request.weight;
   under_way_.push_back(latest_fragment_);
+  if (!training_.is_outside()) follower_.mix_into(request, since);
   Submission submission = *request.submission;
+  submission.overlaps = under_way_.size() > 1;
   submission.provenance.tempo = Tempo{meter_.costs(), codec, training_.position()};
   request.submission = std::make_shared<const Submission>(std::move(submission));
   return request;
@@ -204,6 +224,7 @@ void AutoTraining::settle(StepOutcome outcome, Duration computing) {
   under_way_.pop_front();
   double lead = 0;
   can_overlap_ = outcome.review && outcome.review->can_overlap;
+  if (outcome.review) note_attendance(*outcome.review, fragment);
   if (!outcome.report.rounds.empty()) {
     const Review& review = *outcome.review;
     steps_since_average_ = 0;
@@ -212,7 +233,7 @@ void AutoTraining::settle(StepOutcome outcome, Duration computing) {
     if (review.provenance.tempo) {
       agreed_ = review.provenance.tempo;
       training_.reach(agreed_->position);
-      meter_.step_ended(outcome, computing);
+      if (!review.is_outside) meter_.step_ended(outcome, computing);
     }
     if (!replaced_nothing(outcome) || !review.state.empty()) {
       lead = expect_average(fragment, outcome);
@@ -223,13 +244,50 @@ void AutoTraining::settle(StepOutcome outcome, Duration computing) {
   if (is_last(training_.position())) hurry();
 }
 
+void AutoTraining::note_attendance(const Review& review, std::uint32_t fragment) {
+  training_.set_outside(review.is_outside);
+  if (review.run_state) arrival_ = review.run_state;
+  if (review.is_too_old)
+    unused_steps_ += static_cast<double>(turns_[fragment].steps) / plan_.fragments;
+  for (const auto& work : review.follower_work) follower_.add(work);
+}
+
+// The local work began from an outdated model, and is dropped.
+bool AutoTraining::take_up_arrival(Time now) {
+  if (!arrival_ || !under_way_.empty()) return false;
+  const RunState state = *std::move(arrival_);
+  arrival_.reset();
+  Attachments(shadow()).load_from_end_of(state.values);
+  training_.take_up(state);
+  follower_.clear();
+  shadow_.replace_model();
+  for (std::uint32_t i = 0; i < plan_.fragments; ++i) {
+    shadow_.hold(i, false);
+    turns_[i] = {now - period(), local_steps_, samples_};
+  }
+  latest_fragment_ = fragment_at(plan_, training_.steps_begun());
+  steps_since_average_ = 0;
+  return true;
+}
+
+bool AutoTraining::has_agreed_on_end() const {
+  return agreed_ && is_last(agreed_->position) && !training_.is_outside();
+}
+
 bool AutoTraining::is_over(const Run& run) const {
-  const bool has_agreed = agreed_ && is_last(agreed_->position) && !training_.is_under_way();
-  return has_agreed || training_.is_over(run);
+  return (has_agreed_on_end() && !training_.is_under_way()) || training_.is_over(run);
+}
+
+bool AutoTraining::shares_its_state() const {
+  return agreed_ && agreed_->costs.has_company && plan_.fragments > 1 && !training_.is_outside() &&
+         !is_last(training_.position());
+}
+
+Duration AutoTraining::wait_before_closing() const {
+  return std::chrono::milliseconds(100) + from_seconds(agreed_ ? 2 * agreed_->costs.local_step : 0);
 }
 
 void AutoTraining::prepare_closing() {
-  exchange_all();
   for (std::uint32_t fragment = 0; fragment < plan_.fragments; ++fragment) {
     const std::uint64_t steps = shadow_.take_steps(fragment);
     // Without a weight, the residual would not be sent.
@@ -237,7 +295,7 @@ void AutoTraining::prepare_closing() {
                        {latest_batch_ * std::max(1.0, static_cast<double>(steps)), steps});
   }
   local_steps_given_ = local_steps_;
-  if (agreed_ && is_last(agreed_->position)) training_.skip_to_last_step();
+  if (has_agreed_on_end()) training_.skip_to_last_step();
   training_.reach(last_position(plan_));
 }
 

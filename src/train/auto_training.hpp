@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "train/cost_meter.hpp"
+#include "train/follower_share.hpp"
 #include "train/shadow_model.hpp"
 #include "train/training.hpp"
 
@@ -48,8 +49,6 @@ class AutoTraining {
   bool must_wait(const Run& run) const;
   // Makes the next step due at once.
   void hurry() { is_hurried_ = true; }
-  // Call it before the closing steps. Requires: is_over().
-  void prepare_closing();
 
   // --- the averaging side ---
 
@@ -58,12 +57,27 @@ class AutoTraining {
   StepRequest begin(const Run& run);
   // Of the oldest step under way. `computing`: as for CostMeter::step_ended().
   void settle(StepOutcome outcome, Duration computing);
+  // Loads the state that a step has brought instead of rounds, once no other one is under way.
+  // False if there is none to load.
+  bool take_up_arrival(Time now);
+  // How long this side lets the training side come to the closing steps, before it makes them.
+  Duration wait_before_closing() const;
 
   // --- either side ---
 
+  // Call it before the closing steps, if possible after exchange_all(). Requires: is_over().
+  void prepare_closing();
+  // After them, until replace_model(): every exchange gives the model the shadow's values.
+  void freeze_shadow() { shadow_.freeze(); }
   bool is_over(const Run& run) const;
+  double batches_lost() const {
+    return training_.batches_lost() + shadow_.steps_lost() + unused_steps_;
+  }
+  // Whether other peers have the same anchors, and go on from them.
+  bool shares_its_state() const;
   double progress(const Run& run) const;
   std::optional<Cadence> cadence() const;
+  double latest_batch() const { return latest_batch_; }  // samples
   std::uint64_t local_steps() const { return local_steps_; }
   std::uint64_t local_steps_given() const { return local_steps_given_; }
 
@@ -79,6 +93,9 @@ class AutoTraining {
 
   bool is_last(std::uint64_t position) const;
   Duration period() const;
+  bool has_agreed_on_end() const;
+  std::uint64_t next_step(const Run& run) const;
+  void note_attendance(const Review& review, std::uint32_t fragment);
   Codec codec_for(std::uint32_t fragment, Time now) const;
   Duration between_steps() const;
   bool may_begin(const Run& run) const;
@@ -92,6 +109,9 @@ class AutoTraining {
   ShadowModel shadow_;
   Training training_;
   CostMeter meter_;
+  FollowerShare follower_;
+  std::optional<RunState> arrival_;
+  double unused_steps_ = 0;  // that were too old for this peer's sponsor
   std::vector<Turn> turns_;
   std::optional<Tempo> agreed_;  // in the latest step
   std::uint32_t latest_fragment_;

@@ -85,6 +85,9 @@ class BackgroundWork final : public TrainerWork {
   void average_until_stopped();
   void begin_step(const Training::Run& run);
   void settle_step();
+  std::optional<Time> closing_due(const Training::Run& run);
+  void close();
+  void tell_of_attendance();
 
   TrainedModel model_;  // with callbacks that know nothing of the mutex
   std::mutex mutex_;
@@ -101,6 +104,9 @@ class BackgroundWork final : public TrainerWork {
   Duration latest_storing_{0};
   Duration beginning_{0};  // of the latest step
   Duration settling_{0};
+  std::optional<Time> closes_at_;
+  std::optional<Result<StepReport>> closed_;
+  bool was_outside_ = false;
   bool has_started_ = false;
   bool stops_ = false;
   pid_t process_ = getpid();
@@ -158,6 +164,7 @@ void BackgroundWork::start(const Checkpoint* checkpoint, Duration timeout) {
 
 std::vector<StepReport> BackgroundWork::after_batch(double samples) {
   Lock lock(mutex_);
+  if (closed_) return take_reports();
   auto_->add_batch(samples, RealLoop::since_boot());
   exchange();
   wait_while_needed(lock);
@@ -167,12 +174,15 @@ std::vector<StepReport> BackgroundWork::after_batch(double samples) {
 // A fetch from a GPU first waits for the batch, which is no cost of averaging. A store follows a
 // fetch, so it shows what a copy takes; there are up to two fetches for each store.
 void BackgroundWork::exchange() {
+  if (closed_) return;
   fetching_ = storing_ = Duration{0};
   const Time began = RealLoop::since_boot();
   if (const auto handed_over = auto_->exchange(began)) {
     if (storing_ > Duration{0}) latest_storing_ = storing_;
     const Duration waited = std::max(Duration{0}, fetching_ - 2 * latest_storing_);
-    auto_->meter().exchanged(RealLoop::since_boot() - began - waited, *handed_over);
+    const Duration took = RealLoop::since_boot() - began - waited;
+    auto_->meter().exchanged(took, *handed_over);
+    clock().add(TimeUse::copying, took);
   }
   if (auto_->due_at(link_->run())) peer().step_bell().ring();
 }
@@ -182,13 +192,14 @@ void BackgroundWork::wait_while_needed(Lock& lock) {
     return !has_started_ || stops_ || !auto_->must_wait(link_->run());
   };
   if (may_go_on()) return;
-  settled_.wait(lock, may_go_on);
+  clock().measure(TimeUse::waiting, [&] { settled_.wait(lock, may_go_on); });
   exchange();
 }
 
 void BackgroundWork::wait_for_current_step(Lock& lock) {
   const std::uint64_t begun = steps_ended_ + steps_.size();
-  settled_.wait(lock, [&] { return steps_ended_ >= begun; });
+  clock().measure(TimeUse::waiting,
+                  [&] { settled_.wait(lock, [&] { return steps_ended_ >= begun; }); });
 }
 
 std::optional<StepReport> BackgroundWork::within_batch() {
@@ -215,14 +226,33 @@ std::vector<StepReport> BackgroundWork::end_period() {
   return take_reports();
 }
 
-// Once the run is over no step is due, so the thread is idle.
+// Once the run is over no step is due, so the thread is idle or has made the closing steps.
 Result<StepReport> BackgroundWork::finish() {
   const Lock lock(mutex_);
-  if (peer().has_left() || !auto_->is_over(link_->run())) return link_->finish();  // an error
-  auto_->prepare_closing();
-  Result<StepReport> report = link_->finish();
+  if (closed_ && !closed_->ok()) closed_ = link_->finish();
+  if (!closed_) {
+    if (peer().has_left() || !auto_->is_over(link_->run())) return link_->finish();  // an error
+    auto_->exchange_all();
+    close();
+  }
   auto_->replace_model();
-  return report;
+  return closed_.value();
+}
+
+// The thread may have done so during a callback.
+void BackgroundWork::close() {
+  if (closed_) return;
+  auto_->prepare_closing();
+  closed_ = link_->finish();
+  auto_->freeze_shadow();
+}
+
+// The other peers do not wait for a long batch or a validation of this one.
+std::optional<Time> BackgroundWork::closing_due(const Training::Run& run) {
+  if (closed_ || peer().has_left()) return std::nullopt;
+  if (!closes_at_) peer().works_for(auto_->wait_before_closing());
+  closes_at_ = closes_at_.value_or(run.now + auto_->wait_before_closing());
+  return closes_at_;
 }
 
 CheckpointSource BackgroundWork::checkpoint() {
@@ -241,6 +271,7 @@ TrainerWork::Status BackgroundWork::status() {
           .local_steps = auto_->local_steps(),
           .local_steps_given = auto_->local_steps_given(),
           .dropped = training.dropped(),
+          .batches_lost = auto_->batches_lost(),
           .position = training.position(),
           .cadence = auto_->cadence()};
 }
@@ -264,9 +295,10 @@ void BackgroundWork::average_until_stopped() {
     settled_.notify_all();
     if (stops_ && steps_.empty()) return;
     const Training::Run run = link_->run();
-    const std::optional<Time> due = has_started_ && !stops_ ? auto_->due_at(run) : std::nullopt;
+    std::optional<Time> due;
+    if (has_started_ && !stops_) due = auto_->is_over(run) ? closing_due(run) : auto_->due_at(run);
     if (due && *due <= run.now) {
-      begin_step(run);
+      auto_->is_over(run) ? close() : begin_step(run);
       continue;
     }
     const Released released(mutex_);
@@ -295,12 +327,23 @@ void BackgroundWork::settle_step() {
   const Time arrived = RealLoop::now();
   StepReport report = outcome->report;
   auto_->settle(*std::move(outcome), beginning_ + settling_);
-  link_->step_settled(report);
+  if (auto_->take_up_arrival(RealLoop::since_boot())) link_->offer_loaded();
+  if (report.step > 0) link_->step_settled(report);
+  tell_of_attendance();
   settling_ = RealLoop::now() - arrived;
   if (report.rounds.empty() || !auto_->cadence()) return;
   if (auto line = cadence_news_.note(*auto_->cadence())) news_.push_back(*std::move(line));
   reports_.push_back(std::move(report));
   if (reports_.size() > most_kept_reports) reports_.pop_front();
+}
+
+void BackgroundWork::tell_of_attendance() {
+  const bool is_outside = auto_->training().is_outside();
+  if (is_outside == std::exchange(was_outside_, is_outside) || auto_->is_over(link_->run())) return;
+  news_.emplace_back(is_outside
+                         ? "This machine's link is much slower than the others'. It now averages "
+                           "less often, through one other peer, so that nobody waits for it."
+                         : "This machine takes part in every average again.");
 }
 
 }  // namespace

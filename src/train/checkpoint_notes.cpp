@@ -15,8 +15,6 @@ namespace moshpit {
 namespace {
 
 constexpr const char* period_steps_note = "period_steps";
-constexpr const char* period_samples_note = "period_samples";
-constexpr const char* local_section = "local";
 
 }  // namespace
 

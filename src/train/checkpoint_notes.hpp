@@ -12,6 +12,8 @@
 
 namespace moshpit {
 
+inline constexpr const char* period_samples_note = "period_samples";
+inline constexpr const char* local_section = "local";
 // Checkpoints of release 0.1.0 lack it: all peers that go on from one count from 0.
 inline constexpr const char* work_note = "work";
 

@@ -29,9 +29,18 @@ void CostMeter::exchanged(Duration took, std::size_t handed_over) {
   copying_.add(seconds(std::exchange(copied_, {})) * fragments_ / std::exchange(handed_over_, 0));
 }
 
+// The member that has left may have set the pace. The groups of a grid change all the time.
+void CostMeter::follow_group(const RoundReport& round) {
+  if (round.outcome != RoundOutcome::averaged || round.grid.dimensions() > 1) return;
+  if (round.members.size() >= std::exchange(members_, round.members.size())) return;
+  sending_ = RecentValues(several);
+  steps_ = RecentValues(several);
+}
+
 void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
   const Review& review = *outcome.review;
   if (review.round_trip > Duration{0}) round_trips_.add(seconds(review.round_trip));
+  follow_group(outcome.report.rounds.back());
   const double between_steps = seconds(computing);
   double sending = 0;
   double bytes = 0;

@@ -32,7 +32,10 @@ class CostMeter {
   // A busy link's round trips include the run's own queues, so the least of many counts.
   static constexpr std::size_t many = 256;
 
+  void follow_group(const RoundReport& round);
+
   double fragments_;
+  std::size_t members_ = 0;
   std::optional<Time> latest_local_step_;
   Duration copied_{0};  // since copying_ last got a value
   double handed_over_ = 0;

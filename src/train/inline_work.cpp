@@ -20,8 +20,8 @@ class InlineWork final : public TrainerWork {
  public:
   InlineWork(Peer& member, const TrainedModel& model)
       : TrainerWork(member),
-        training_(member.plan(), model, member.snapshot().step, Training::Standing::level,
-                  RealLoop::since_boot()),
+        training_(member.plan(), with_timed_optimizer(model), member.snapshot().step,
+                  Training::Standing::level, RealLoop::since_boot()),
         link_(member, training_, model) {}
   // A step may have changed the model for its own duration.
   ~InlineWork() override {
@@ -54,12 +54,23 @@ class InlineWork final : public TrainerWork {
             .checkpoint_step = link_.checkpoint_step(),
             .local_steps = training_.local_steps(),
             .local_steps_given = training_.local_steps_given(),
-            .dropped = training_.dropped()};
+            .dropped = training_.dropped(),
+            .batches_lost = training_.batches_lost()};
   }
   std::vector<std::string> take_warnings() override { return training_.take_warnings(); }
 
  private:
-  void begin_step() { under_way_ = link_.begin_step(training_.begin(link_.run())); }
+  // In collective mode, the optimizer steps while an average is applied.
+  TrainedModel with_timed_optimizer(TrainedModel model) {
+    model.optimizer_step = [this, step = std::move(model.optimizer_step)] {
+      clock().measure(TimeUse::training, step);
+    };
+    return model;
+  }
+  void begin_step() {
+    clock().measure(TimeUse::copying,
+                    [this] { under_way_ = link_.begin_step(training_.begin(link_.run())); });
+  }
   std::optional<StepReport> settle_where_it_must();
   void go_to_work();
   void tell_work();
@@ -139,7 +150,9 @@ std::optional<StepReport> InlineWork::wait_for_step() {
   const Time began = RealLoop::now();
   auto outcome = std::exchange(under_way_, std::nullopt)->wait();
   waited_ = RealLoop::now() - began;
-  Result<StepReport> report = link_.settle(std::move(outcome));
+  clock().add(TimeUse::waiting, waited_);
+  Result<StepReport> report = StepReport();
+  clock().measure(TimeUse::copying, [&] { report = link_.settle(std::move(outcome)); });
   if (report) tell_work();
   if (!report || report->rounds.empty()) return std::nullopt;
   return *std::move(report);

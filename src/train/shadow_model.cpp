@@ -83,7 +83,7 @@ void ShadowModel::expect_average(std::uint32_t fragment, double share_of_others)
 void ShadowModel::replace_model() {
   for (Part& part : parts_) {
     part.replaces = true;
-    part.steps_handed_over = 0;
+    steps_lost_ += std::exchange(part.steps_handed_over, 0);
   }
   replaces_buffers_ = true;
 }
@@ -128,7 +128,7 @@ bool ShadowModel::exchange(const FragmentSet& due) {
   } else {
     for (const std::size_t i : wanted) exchange_by_copy(i, i, due);
   }
-  if (due[0] || replaces_buffers_) exchange_buffers();
+  if (due[0] || replaces_buffers_ || has_new_attachments_) exchange_buffers();
   return true;
 }
 
@@ -157,7 +157,7 @@ bool ShadowModel::merge(Part& part, const Pieces& pieces, bool hands_over) {
     if (had_news) add_late_work(own, &part.before[at - part.range.begin], &parameters_[at], share);
     if (hands_over) std::ranges::copy(own, &parameters_[at]);
   });
-  if (std::exchange(part.replaces, false)) part.steps_ahead = 0;
+  if (std::exchange(part.replaces, is_frozen_)) steps_lost_ += std::exchange(part.steps_ahead, 0);
   if (had_news) part.steps_dropped += (1 - share) * static_cast<double>(part.steps_ahead);
   if (hands_over) part.steps_handed_over += std::exchange(part.steps_ahead, 0);
   std::vector<float> spare = std::exchange(part.before, {});
@@ -174,7 +174,7 @@ void ShadowModel::exchange_buffers() {
   model_.fetch(own);
   if (model_.has_failed()) return;
   const bool was_repaired = finite_buffers_.repair();
-  const bool replaces = std::exchange(replaces_buffers_, false);
+  const bool replaces = std::exchange(replaces_buffers_, is_frozen_);
   const bool was_averaged = buffers_ != buffers_before_;
   if (replaces) {
     std::ranges::copy(buffers_, own.begin());
@@ -187,7 +187,8 @@ void ShadowModel::exchange_buffers() {
   if (was_repaired || replaces || was_averaged) model_.store(own);
   if (attachments_.empty()) return;
   model_.fetch(model_.attachments);
-  if (!model_.has_failed()) std::ranges::copy(model_.attachments, attachments_.begin());
+  if (model_.has_failed() || has_new_attachments_) return;  // loaded during a callback
+  std::ranges::copy(model_.attachments, attachments_.begin());
 }
 
 void ShadowModel::reset_optimizer() {

@@ -38,7 +38,13 @@ class ShadowModel {
   // The next exchange overwrites the model, and its local work is lost.
   void replace_model();
   bool replaces_model() const { return std::ranges::any_of(parts_, &Part::replaces); }
-  // Does so, and resets the optimizer, if Training has discarded the shadow's work.
+  // So does every later one, until thaw().
+  void freeze() {
+    is_frozen_ = true;
+    replace_model();
+  }
+  void thaw() { is_frozen_ = false; }
+  // Replaces the model, and resets the optimizer, if Training has discarded the shadow's work.
   void follow_discard();
 
   void local_step_ended();
@@ -54,6 +60,10 @@ class ShadowModel {
   std::uint64_t take_steps(std::uint32_t fragment);
   // How many steps' worth of late work exchanges have dropped since the last call.
   double take_steps_dropped(std::uint32_t fragment);
+  // The local steps that replacements of the model have undone.
+  double steps_lost() const {
+    return static_cast<double>(steps_lost_) / static_cast<double>(parts_.size());
+  }
   // The local steps that the shadow lacks.
   std::uint64_t steps_ahead(std::uint32_t fragment) const { return parts_[fragment].steps_ahead; }
 
@@ -87,8 +97,10 @@ class ShadowModel {
   std::vector<float> buffers_before_;
   std::vector<float> attachments_;
   bool has_new_attachments_ = false;
-  Buffers finite_buffers_;  // of the model
-  float own_memory_ = 1;    // Training zeroes it when it discards work
+  Buffers finite_buffers_;        // of the model
+  float own_memory_ = 1;          // Training zeroes it when it discards work
+  std::uint64_t steps_lost_ = 0;  // summed over the fragments
+  bool is_frozen_ = false;
   bool replaces_buffers_ = false;
   bool resets_optimizer_ = false;
 };

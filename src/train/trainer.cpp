@@ -20,7 +20,8 @@ Result<std::unique_ptr<TrainerWork>> start_work(Peer& peer, TrainedModel model,
   auto work = peer.plan().mode == TrainingMode::automatic
                   ? make_background_work(peer, std::move(model))
                   : make_inline_work(peer, model);
-  if (work) (*work)->start(checkpoint, timeout);
+  if (work)
+    (*work)->clock().measure(TimeUse::joining, [&] { (*work)->start(checkpoint, timeout); });
   return work;
 }
 
@@ -83,11 +84,13 @@ std::uint64_t Trainer::checkpoint_step() const { return work_->status().checkpoi
 Result<std::string> Trainer::save_checkpoint(
     const std::string& folder, std::size_t keep,
     const std::vector<std::pair<std::string, std::string>>& notes) const {
+  const Time began = RealLoop::now();
   CheckpointSource source = whole_checkpoint(*work_);
   add_missing_notes(source.head, notes);
   SystemFiles files;
   auto file = CheckpointFolder(files, folder).save(source, keep);
   if (file) work_->peer().publish_checkpoint(source.head.step);
+  work_->clock().add(TimeUse::checkpoints, RealLoop::now() - began);
   return file;
 }
 
@@ -101,13 +104,18 @@ std::vector<StepReport> Trainer::after_batch(double samples, std::optional<doubl
     work_->note_loss(*loss);
     work_->peer().publish_progress(local_steps() + 1, *loss);
   }
+  work_->publish_time_use();
   return work_->after_batch(samples > 0 && std::isfinite(samples) ? samples : 0);
 }
 std::optional<StepReport> Trainer::within_batch() { return work_->within_batch(); }
 std::optional<StepReport> Trainer::wait_for_step() { return work_->wait_for_step(); }
 std::vector<StepReport> Trainer::end_period() { return work_->end_period(); }
 bool Trainer::finished() const { return work_->peer().has_left() || work_->is_over(); }
-Result<StepReport> Trainer::finish() { return work_->finish(); }
+Result<StepReport> Trainer::finish() {
+  if (finished()) work_->clock().stop();
+  return work_->finish();
+}
+TimeUse Trainer::time_use() const { return work_->time_use(); }
 double Trainer::passed() const { return work_->progress(); }
 std::uint64_t Trainer::steps_begun() const { return work_->status().steps_begun; }
 std::uint64_t Trainer::local_steps() const { return work_->status().local_steps; }

@@ -14,6 +14,7 @@
 #include "checkpoint/checkpoint_folder.hpp"
 #include "moshpit/peer.hpp"
 #include "moshpit/trained_model.hpp"
+#include "train/goodput_clock.hpp"
 
 namespace moshpit {
 
@@ -26,6 +27,7 @@ class TrainerWork {
     std::uint64_t local_steps = 0;
     std::uint64_t local_steps_given = 0;
     std::uint64_t dropped = 0;
+    double batches_lost = 0;
     std::uint64_t position = 0;
     std::optional<Cadence> cadence{};
   };
@@ -52,6 +54,17 @@ class TrainerWork {
   virtual std::vector<std::string> take_news() { return {}; }
 
   Peer& peer() const { return peer_; }
+  GoodputClock& clock() { return clock_; }
+  TimeUse time_use() {
+    const Status now = status();
+    return clock_.use(now.batches_lost / std::max(1.0, static_cast<double>(now.local_steps)));
+  }
+  // At most once a second, because it wakes the loop's thread.
+  void publish_time_use() {
+    if (RealLoop::now() < publishes_again_) return;
+    publishes_again_ = RealLoop::now() + std::chrono::seconds(1);
+    peer_.publish_time_use(time_use());
+  }
 
   void note_loss(double loss) {
     if (!std::isfinite(loss)) return;
@@ -66,6 +79,8 @@ class TrainerWork {
   static constexpr std::uint64_t losses_smoothed = 20;
 
   Peer& peer_;
+  GoodputClock clock_;
+  Time publishes_again_{};
   std::uint64_t losses_ = 0;
   double loss_ = 0;
 };

@@ -5,6 +5,7 @@
 
 #include "base/assert.hpp"
 #include "loop/real_loop.hpp"
+#include "peer/bell.hpp"
 #include "train/checkpoint_notes.hpp"
 #include "train/offered_copy.hpp"
 #include "train/step_effect.hpp"
@@ -43,6 +44,7 @@ void TrainingPeer::take_up(Duration timeout, std::optional<std::uint64_t> own_st
   const std::uint64_t step = peer_.snapshot().step;
   const bool nobody_went_on = peer_.newest_step() == step;
   if (peer_.started_the_run() && nobody_went_on) return offer_own(step);
+  if (catch_up(own_step.value_or(0))) return;
   Result<RunState> downloaded = download(timeout);
   const bool at_first = peer_.newest_step() == 0;  // the others may have begun meanwhile
   if (!downloaded) {
@@ -55,6 +57,16 @@ void TrainingPeer::take_up(Duration timeout, std::optional<std::uint64_t> own_st
   // The others may have paused since before this peer's checkpoint.
   if (own_step && downloaded->work < training_.work()) return offer_own(*own_step);
   adopt(*std::move(downloaded));
+}
+
+// False if no group is averaging in auto mode, and a plain download is as good.
+bool TrainingPeer::catch_up(std::uint64_t own_step) {
+  if (peer_.plan().mode != TrainingMode::automatic || peer_.plan().fragments == 1) return false;
+  const Review review = peer_.catch_up(training_.run_state(own_step, training_.state_to_offer()));
+  training_.set_outside(review.is_outside);
+  if (review.run_state) adopt(*review.run_state);
+  if (!review.run_state && review.is_outside) await_the_end();
+  return review.run_state.has_value();
 }
 
 void TrainingPeer::adopt(RunState downloaded) {
@@ -95,6 +107,15 @@ Result<RunState> TrainingPeer::download_once(Duration timeout, Values own) {
     state = peer_.download_state(longer);  // goes on with what it was told at first
   }
   return state;
+}
+
+// On a slow link, the download of an earlier state would take long and be of no use.
+void TrainingPeer::await_the_end() {
+  const Time deadline = RealLoop::now() + 2 * meeting_takes;
+  while (!training_.is_final_state_offered(run()) && RealLoop::now() < deadline) {
+    if (peer_.has_left() || peer_.snapshot().connected.empty()) return;
+    peer_.step_bell().wait_for(std::chrono::milliseconds(20));
+  }
 }
 
 // Its last batch outlasted the run.
@@ -148,7 +169,7 @@ Result<StepReport> TrainingPeer::settle(Result<StepOutcome> outcome) {
 }
 
 void TrainingPeer::step_settled(const StepReport& report) {
-  if (report.rounds.empty()) run_is_at_ = report.step;
+  if (report.rounds.empty()) run_is_at_ = std::max(run_is_at_, report.step);
   offer_settled(report);
 }
 
@@ -163,7 +184,9 @@ void TrainingPeer::offer_settled(const StepReport& report) {
   if (is_behind_) return;
   if (training_.is_final({report.step, {}}) && !training_.has_final_state()) return;
   if (!settled && training_.standing() != Training::Standing::level) return;
-  if (training_.step_of_state() < training_.steps_begun()) return;
+  // In auto mode, a peer makes a step after a gap only if no member has what it may lack.
+  const bool may_lack = peer_.plan().mode != TrainingMode::automatic;
+  if (may_lack && training_.step_of_state() < training_.steps_begun()) return;
   const Time began = RealLoop::now();
   if (settled) {
     // Moshpit SGD settles a state in every step, which is too often for a disk.
@@ -187,17 +210,13 @@ void TrainingPeer::offer_own(std::uint64_t step) {
 void TrainingPeer::offer_own(std::uint64_t step, std::vector<Values> parts) {
   const std::span<const float> attached = attachments_.read();
   parts.emplace_back(std::vector<float>(attached.begin(), attached.end()));
-  offer({.step = step,
-         .values = {},
-         .work = training_.work(),
-         .more = std::move(parts),
-         .position = training_.position()});
+  offer(training_.run_state(step, std::move(parts)));
 }
 
 // Who comes when the run is over takes what is offered then for its end. The last steps follow each
 // other at once, and hashing that fell behind them would keep a second copy of the state.
 void TrainingPeer::offer(RunState state) {
-  if (training_.has_failed()) return;
+  if (training_.has_failed() || (training_.is_outside() && !training_.has_final_state())) return;
   const bool is_the_end = peer_.plan().steps > 0 && state.step >= peer_.plan().steps;
   const auto offered =
       peer_.offer_state(std::move(state), is_the_end ? Offering::now : Offering::soon);
@@ -219,6 +238,7 @@ Result<StepReport> TrainingPeer::finish() {
     if (!last) return left;
     report = *std::move(last);
   }
+  if (training_.is_outside()) await_the_end();
   if (!training_.has_final_state()) take_up_the_end();
   if (peer_.has_left() && !training_.has_final_state()) return left;
   if (training_.has_final_state()) return report;

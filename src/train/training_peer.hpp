@@ -32,6 +32,8 @@ class TrainingPeer {
   // For a caller that has settled the training itself.
   void step_settled(const StepReport& report);
 
+  void offer_loaded() { offer_own(training_.steps_begun()); }
+
   Training::Run run() const;
   std::uint64_t checkpoint_step() const;
   std::span<const float> attachments() const { return attachments_.read(); }
@@ -42,6 +44,8 @@ class TrainingPeer {
   Result<RunState> download(Duration timeout);
   Result<RunState> download_once(Duration timeout, Values own);
   void adopt(RunState downloaded);
+  bool catch_up(std::uint64_t own_step);
+  void await_the_end();
   void take_up_the_end();
   Result<StepReport> close();
   void offer_settled(const StepReport& report);

@@ -153,6 +153,14 @@ Time Donor::State::needed_until() const {
   return *named_at + (takers.empty() ? offer_stands : download_pause);
 }
 
+bool Donor::has_taker() const {
+  const auto is_linked = [this](const PeerId& peer) { return network_.connected(peer); };
+  return std::ranges::any_of(states_, [&](const State& state) {
+    return state.named_at > network_.loop().now() - offer_stands &&
+           std::ranges::any_of(state.takers, is_linked);
+  });
+}
+
 void Donor::is_level(const PeerId& peer) {
   for (State& state : states_) {
     if (state.takers.erase(peer) > 0 && state.takers.empty()) state.named_at.reset();

@@ -55,6 +55,9 @@ class Donor final : public Service {
   // Requires: something was offered. A deferred state has its fingerprint for a name.
   const StateOffer& newest() const { return deferred_ ? deferred_->offer : states_.back().offer; }
 
+  // Whether a linked peer has asked for a state within the last seconds.
+  bool has_taker() const;
+
   // This peer averages, and needs no state any more.
   void is_level(const PeerId& peer);
 

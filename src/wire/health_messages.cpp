@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 
 #include "base/plain_text.hpp"
 #include "health.pb.h"
@@ -82,6 +83,16 @@ std::optional<Cadence> read_cadence(const wire::Cadence& message) {
                  *codec, static_cast<CadenceLimit>(message.limit()), message.bytes_per_second()};
 }
 
+TimeUse read_time_use(const wire::PeerHealth& message) {
+  TimeUse use;
+  const auto is_time = [](float one) { return one >= 0 && std::isfinite(one); };
+  if (message.time_use_size() == std::ssize(use.seconds) &&
+      std::ranges::all_of(message.time_use(), is_time)) {
+    std::ranges::copy(message.time_use(), use.seconds.begin());
+  }
+  return use;
+}
+
 }  // namespace
 
 Bytes encode(const PeerHealth& health) {
@@ -104,6 +115,9 @@ Bytes encode(const PeerHealth& health) {
   }
   if (health.cadence) write_cadence(*health.cadence, *message.mutable_cadence());
   message.set_position(health.position);
+  if (health.time_use.total() > 0) {
+    for (const double one : health.time_use.seconds) message.add_time_use(static_cast<float>(one));
+  }
   while (message.ByteSizeLong() > health_size_limit && message.unreached_size() > 0) {
     message.mutable_unreached()->RemoveLast();
   }
@@ -113,7 +127,7 @@ Bytes encode(const PeerHealth& health) {
 std::optional<PeerHealth> decode_health(ByteView bytes) {
   wire::PeerHealth message;
   if (!parse(message, bytes)) return std::nullopt;
-  if (message.activity() > static_cast<std::uint32_t>(Activity::finishing)) return std::nullopt;
+  if (message.activity() > static_cast<std::uint32_t>(Activity::following)) return std::nullopt;
   PeerHealth health;
   health.name = plain_text(message.name(), peer_name_limit);
   health.activity = static_cast<Activity>(message.activity());
@@ -135,6 +149,7 @@ std::optional<PeerHealth> decode_health(ByteView bytes) {
   }
   if (message.has_cadence()) health.cadence = read_cadence(message.cadence());
   health.position = message.position();
+  health.time_use = read_time_use(message);
   return health;
 }
 

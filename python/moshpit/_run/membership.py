@@ -1,5 +1,6 @@
 """Membership: the Peer, the Trainer and the folder of an Optimizer. Only rank 0 has one."""
 
+import contextlib
 import math
 import sys
 import time
@@ -19,6 +20,12 @@ from moshpit._step.ranks import Ranks
 from moshpit._step.relay import Relay
 from moshpit._step.stepped_model import SteppedModel
 from moshpit.shared_folder import SharedFolder
+
+
+def _shares_of(uses: list[dict[str, float]], prefix: str) -> dict[str, float]:
+    total = sum(sum(use.values()) for use in uses)
+    names = {kind: "goodput" if kind == "training" else f"lost_{kind}" for kind in uses[0]}
+    return {prefix + name: sum(use[kind] for use in uses) / total for kind, name in names.items()}
 
 
 class Membership:
@@ -97,6 +104,18 @@ class Membership:
         self.is_complete = True
         logger.info("The run is complete after %d steps.", self._settings.steps)
 
+    def _serve_late_peers(self) -> None:
+        """A peer on a slow link gets the final model after the others, and only while they stay."""
+        def is_needed() -> bool:
+            is_here = self.is_complete and not self.peer.has_left()
+            return is_here and self.peer.snapshot().serves_late_peer
+
+        if is_needed():
+            logger.warning("Staying until a slower peer has the final model. Ctrl+C leaves.")
+        with contextlib.suppress(KeyboardInterrupt):
+            while is_needed():
+                time.sleep(0.05)
+
     def interrupt(self) -> None:
         """Leaves at once, which ends every wait of the Trainer. Any thread."""
         if hasattr(self, "peer"):
@@ -106,12 +125,15 @@ class Membership:
         is_unfinished = hasattr(self, "trainer") and not self.is_complete
         try:
             if is_unfinished and save:
-                self.trainer.wait_for_step()
+                if self.peer.plan.mode != "auto":  # where a step can be a whole download
+                    self.trainer.wait_for_step()
                 logger.info("Leaving the run at step %d of %d.", self.steps_done(),
                             self._settings.steps)
             elif is_unfinished and (self._folder or self._own):
                 logger.warning("Leaving the run without a checkpoint, because a step or a rank has "
                                "failed. The folder keeps its last one.")
+            if not self._folder:  # which has the final model
+                self._serve_late_peers()
             if self._folder:
                 self._folder.leave(self.trainer if is_unfinished and save else None)
             if self._own:
@@ -126,6 +148,7 @@ class Membership:
         assert self._monitor is not None
         snapshot = self.peer.snapshot()
         losses = self._monitor.losses() + ([] if self._loss is None else [self._loss])
+        own = self.trainer.time_use()
         return {
             "step": self.steps_done(),
             "peers": self._monitor.peers(),
@@ -135,6 +158,8 @@ class Membership:
             "waiting_fraction": self._waited / (time.monotonic() - self._began),
             "failed_rounds": self._monitor.failed_rounds,
             "dropped": self.trainer.dropped() + self._relay.zeroed_batches,
+            **_shares_of([own], ""),
+            **_shares_of([own, *self._monitor.time_uses()], "fleet_"),
         }
 
     def _start(self, timeout: float) -> None:

@@ -49,6 +49,10 @@ class Monitor:
             return [one.loss for one in self._others.values()
                     if one and one.loss != 0 and math.isfinite(one.loss)]
 
+    def time_uses(self) -> list[dict[str, float]]:
+        with self._lock:
+            return [one.time_use for one in self._others.values() if one]
+
     def peer_with_digest(self, digest: int) -> Optional[str]:
         return self._digests.get(digest)
 

@@ -1,0 +1,71 @@
+#include "average/slow_members.hpp"
+
+#include <algorithm>
+
+namespace moshpit {
+namespace {
+
+// A member without a slice sends as little as half as much, and fresh work is worth more than a
+// follower's. So a link is carried along until it is so many times slower than the median one.
+constexpr int times_slower = 4;
+// One hiccup can delay two rounds, because they overlap.
+constexpr int late_rounds = 3;
+constexpr std::size_t rounds_judged = 6;
+// Seconds. A busy machine can cause shorter delays.
+constexpr double least_lateness = 0.1;
+
+}  // namespace
+
+bool has_least_bandwidth(const Group& group) {
+  if (group.bandwidths.empty()) return false;
+  const std::uint64_t own = group.bandwidths[group.self];
+  const auto faster = std::ranges::count_if(
+      group.bandwidths, [own](std::uint64_t other) { return other / times_slower > own; });
+  const auto is_less = [own](std::uint64_t other) { return other > 0 && other < own; };
+  return own > 0 && std::ranges::none_of(group.bandwidths, is_less) && faster >= 2 &&
+         2 * faster >= std::ssize(group.members);
+}
+
+// Two sites with a slow link between them find each other late. Neither believes it, so both stay.
+std::vector<PeerId> SlowMembers::round_ended(const RoundReport& report, bool is_narrowest,
+                                             const Costs& costs) {
+  std::vector<Duration> times(report.traffic.size());
+  if (times.size() < 3) return {};
+  std::ranges::transform(report.traffic, times.begin(), &MemberTraffic::contributed);
+  std::ranges::sort(times);
+  const Duration lateness = from_seconds(std::max(least_lateness, costs.local_step / 2));
+  const Duration limit = times_slower * times[(times.size() - 1) / 2] + lateness;
+  OwnRound own{report.time, {}, is_narrowest && report.reducing > 2 * lateness};
+  std::vector<PeerId> late;
+  for (std::size_t i = 0; i < times.size(); ++i) {
+    if (report.traffic[i].contributed > limit) {
+      late.push_back(report.members[i]);
+    } else if (report.traffic[i].bytes_sent > 0) {
+      own.witnesses.push_back(report.members[i]);
+    }
+  }
+  rounds_.push_back(std::move(own));
+  if (rounds_.size() > rounds_judged) rounds_.pop_front();
+  return late;
+}
+
+void SlowMembers::hear(const PeerId& from, RoundTime was_late_in) {
+  complaints_[was_late_in].insert(from);
+  if (complaints_.size() > 2 * rounds_judged) complaints_.erase(complaints_.begin());
+}
+
+bool SlowMembers::was_late(const OwnRound& round) const {
+  const auto heard = complaints_.find(round.time);
+  if (heard == complaints_.end()) return false;
+  const auto has_complained = [&](const PeerId& one) { return heard->second.contains(one); };
+  return std::ranges::count_if(round.witnesses, has_complained) >=
+         (round.witnesses.size() == 1 ? 1 : 2);
+}
+
+bool SlowMembers::sets_the_pace() const {
+  return std::ranges::count_if(rounds_, [this](const OwnRound& one) { return was_late(one); }) >=
+             late_rounds ||
+         std::ranges::count_if(rounds_, &OwnRound::was_narrow) == rounds_judged;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,177 @@
+#include "transfer/follower.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "loop/task_group.hpp"
+#include "transfer/replayer.hpp"
+
+namespace moshpit {
+namespace {
+
+constexpr int pieces_at_once = 16;
+
+// A follower's state is a rounded one, and must lose against any member's.
+double work_of_follower(double work, const ReplicaHead& head) {
+  return std::max(0.0, work - 2 * head.provenance.value_or(Provenance()).step_work);
+}
+
+}  // namespace
+
+Task<bool> Follower::find_sponsor(RunState own) {
+  const ReplicaQuestion question{.kind = ReplicaQuestion::Kind::follow,
+                                 .fingerprints = fingerprints_of(own)};
+  own_ = std::move(own);
+  const std::vector<Contact> members = members_to_ask(network_);
+  for (const Contact& member : members) {
+    const Bytes answer = co_await ask_member(network_, member.id, question);
+    const auto head = decode_replica_head(answer);
+    if (!head || head->fingerprints.size() != layout_.plan().fragments) continue;
+    sponsor_ = member.id;
+    is_mirrored_.resize(head->fingerprints.size());
+    for (std::size_t i = 0; i < question.fingerprints.size(); ++i) {
+      is_mirrored_[i] = question.fingerprints[i] == head->fingerprints[i];
+    }
+    co_return true;
+  }
+  co_return false;
+}
+
+Task<std::optional<RunState>> Follower::first_state() {
+  Transfer transfer{{0, layout_.pieces().size()}, SharedDraft(layout_.elements())};
+  co_await carry(transfer);
+  own_ = {};
+  const Magnitude none;
+  for (std::uint32_t i = 0; i < layout_.plan().fragments && !transfer.has_failed; ++i) {
+    const bool has_begun = co_await submit(i, none, 0);  // its work counts from now
+    transfer.has_failed = !has_begun;
+  }
+  if (transfer.has_failed) co_return std::nullopt;
+  co_return RunState{.step = head_.step,
+                     .values = transfer.values.values(),
+                     .work = work_of_follower(std::ranges::min(head_.work), head_),
+                     .position = head_.position};
+}
+
+Task<std::optional<StepOutcome>> Follower::exchange(StepRequest request) {
+  const Time began = network_.loop().now();
+  Transfer transfer{layout_.pieces_of(request.fragment), SharedDraft(request.values.size()),
+                    &request};
+  co_await carry(transfer);
+  if (transfer.has_failed) co_return std::nullopt;
+  cycle_ = (network_.loop().now() - began) * layout_.plan().fragments;
+  const Magnitude update = request.submission->provenance.gauges[update_gauge].now;
+  const bool was_taken = co_await submit(request.fragment, update, request.weight);
+  if (!was_taken) co_return std::nullopt;
+  if (head_.verdict == WorkVerdict::outlier) residuals_.assign(residuals_.size(), {});
+  co_return outcome_of(request, transfer.values.values());
+}
+
+Task<> Follower::carry(Transfer& transfer) {
+  TaskGroup carriers(network_.loop());
+  for (int i = 0; i < pieces_at_once; ++i) carriers.spawn(carry_pieces(transfer));
+  co_await carriers.join();  // each question has a deadline
+}
+
+Task<> Follower::carry_pieces(Transfer& transfer) {
+  while (transfer.pieces.size() > 0 && !transfer.has_failed) {
+    const auto index = static_cast<std::uint32_t>(transfer.pieces.begin++);
+    ReplicaQuestion question = question_for(index, transfer.request);
+    const Bytes answer = co_await ask_member(network_, sponsor_, std::move(question));
+    if (!take(answer, layout_.pieces()[index], transfer)) transfer.has_failed = true;
+  }
+}
+
+ReplicaQuestion Follower::question_for(std::uint32_t index, const StepRequest* request) {
+  const ReplicaLayout::Piece& piece = layout_.pieces()[index];
+  if (!piece.fragment) return {ReplicaQuestion::Kind::fetch, index};
+  ReplicaQuestion question{ReplicaQuestion::Kind::swap, index};
+  if (request == nullptr || request->weight == 0) return question;
+  const Values change = request->values.part(piece.offset, piece.range.size());
+  const ChunkTensors tensors = layout_.tensors(piece);
+  const auto owed = std::exchange(residuals_[index], std::vector<float>(change.size()));
+  question.change.resize(encoded_size(tensors, Codec::int1, change.size()));
+  if (encode(tensors, Codec::int1, change, question.change, residuals_[index], owed))
+    return question;
+  residuals_[index].clear();
+  return {ReplicaQuestion::Kind::swap, index};
+}
+
+bool Follower::take(ByteView answer, const ReplicaLayout::Piece& piece, Transfer& transfer) const {
+  const bool is_mean = transfer.request != nullptr;
+  const auto values =
+      transfer.values.part(is_mean ? piece.offset : piece.range.begin, piece.range.size());
+  std::ranges::fill(values, 0.0F);
+  if (!is_mean && piece.fragment && is_mirrored_[*piece.fragment]) {
+    copy_from(own_, piece.range, values);
+  }
+  const auto update = decode_piece_update(answer);
+  if (!update || !layout_.apply(*update, piece, values)) return false;
+  if (is_mean) std::ranges::transform(values, values.begin(), std::negate());
+  return true;
+}
+
+Task<bool> Follower::submit(std::uint32_t fragment, Magnitude update, double samples) {
+  const ReplicaQuestion question{.kind = ReplicaQuestion::Kind::submit,
+                                 .index = fragment,
+                                 .update = update,
+                                 .samples = samples};
+  const Bytes answer = co_await ask_member(network_, sponsor_, question);
+  auto head = decode_replica_head(answer);
+  if (!head || head->work.size() != layout_.plan().fragments) co_return false;
+  if (!head->provenance || !head->provenance->tempo) co_return false;
+  head->provenance->tempo->position = head->position;
+  head->provenance->tempo->costs.has_company = true;
+  head_ = *std::move(head);
+  co_return true;
+}
+
+Review Follower::review_of(const StepRequest& request) const {
+  Review review;
+  review.provenance = head_.provenance.value();
+  review.provenance.work = work_of_follower(head_.work[request.fragment], head_);
+  review.is_outside = true;
+  review.is_outlier = head_.verdict == WorkVerdict::outlier;
+  review.is_too_old = head_.verdict == WorkVerdict::too_old;
+  if (review.is_outlier) {
+    review.warnings.push_back(
+        {"outlier This peer",
+         "This peer's work was dropped, because the norm of its update was "
+         "far above the usual one. Check its learning rate, data and hardware."});
+  }
+  if (review.is_too_old) {
+    review.warnings.push_back(
+        {"useless",
+         fmt::format("This machine cannot help: its link needs {:.0f} s for an exchange, "
+                     "while the others average every {:.2f} s, so its work is too old "
+                     "to be used. Give it a faster link, or stop it.",
+                     seconds(cycle_), head_.period)});
+  }
+  return review;
+}
+
+StepOutcome Follower::outcome_of(const StepRequest& request, Values mean) const {
+  const MemberSet both = MemberSet().set(0).set(1);
+  RoundReport round;
+  round.time = {request.step, 0};
+  round.grid = Grid::fitting(2, 2);
+  round.members = {network_.id(), sponsor_};
+  round.outcome = RoundOutcome::averaged;
+  round.chunks = {{0, mean.size(), true, both, request.weight}};
+  round.view = both;
+  round.traffic.resize(2);
+  round.ended = network_.loop().now();
+  round.reducing = round.phases.transfer = cycle_ / layout_.plan().fragments;
+  StepOutcome outcome;
+  outcome.report = {request.step, {round}, round.reducing};
+  outcome.chunks = {ChunkOutcome::averaged};
+  outcome.chunk_elements = std::max<std::size_t>(mean.size(), 1);
+  outcome.values = std::move(mean);
+  outcome.review = std::make_shared<const Review>(review_of(request));
+  return outcome;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,206 @@
+#include "transfer/replay.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <fmt/format.h>
+#include <numeric>
+
+namespace moshpit {
+namespace {
+
+// On a long way, one of them passes while the answers travel.
+constexpr std::uint64_t near_periods = 3;
+// For the size of an answer: a result has 1 to 4 bits of a value's 32.
+constexpr std::size_t results_per_value = 16;
+// Far below what a link lets wait (net/conversation.cpp).
+constexpr std::size_t most_awaited_pieces = 48;  // in fp32
+constexpr Duration time_queued = std::chrono::milliseconds(100);
+
+// A rate is believed after so long, because TCP and the window below begin slowly.
+constexpr Duration least_trial = std::chrono::seconds(2);
+constexpr int round_trips_of_a_trial = 20;
+// The members slow down a little while they send, so a somewhat lower rate may still do.
+constexpr double hopeless_rate = 0.75;
+constexpr std::uint64_t most_states_received = 6;
+
+double sum_of(const std::vector<double>& work) {
+  return std::accumulate(work.begin(), work.end(), 0.0);
+}
+
+}  // namespace
+
+Replay::Replay(const ReplicaLayout& layout, Start start)
+    : layout_(layout), start_(std::move(start)), pieces_(layout.pieces().size()) {}
+
+void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now) {
+  if (!head || head->work.size() != layout_.plan().fragments ||
+      std::ranges::max(head->work) < start_.work ||
+      sum_of(head->work) <= sum_of(start_.base.work_by_fragment)) {
+    donors_.erase(peer);
+    return;
+  }
+  if (!began_) begin(*head, now);
+  donors_[peer] = head->step;
+  heard_[peer] = now;
+  pass_over_silent_donors(now);
+  if (head->step >= newest_.step) newest_ = *std::move(head);
+}
+
+// Another donor has just answered, so it is not this peer's link that is slow.
+void Replay::pass_over_silent_donors(Time now) {
+  for (const auto& [donor, heard] : heard_) {
+    if (now - heard < least_trial / 2 || donors_.erase(donor) == 0) continue;
+    for (Piece& piece : pieces_) {
+      if (piece.asked == donor) release(piece);
+    }
+  }
+}
+
+void Replay::release(Piece& piece) {
+  awaited_from_[piece.asked] -= piece.expected;
+  awaited_ -= std::exchange(piece.expected, 0);
+}
+
+void Replay::begin(const ReplicaHead& head, Time now) {
+  began_ = now;
+  values_ = SharedDraft(layout_.elements());
+  const Fingerprints own = fingerprints_of(start_.base);
+  if (own.size() != head.fingerprints.size()) return;
+  for (std::uint32_t fragment = 0; fragment < own.size(); ++fragment) {
+    if (own[fragment] != head.fingerprints[fragment] && !start_.trusts_base) continue;
+    const Range range = layout_.pieces_of(fragment);
+    for (auto i = range.begin; i < range.end; ++i) pieces_[i] = {start_.base.step, true};
+  }
+}
+
+std::uint64_t Replay::periods_behind(std::size_t piece, std::uint64_t step) const {
+  const auto fragment = layout_.pieces()[piece].fragment;
+  const auto own = pieces_[piece].step;
+  if (!fragment || !own || *own >= step) return 0;
+  return turns_of(layout_.plan(), *fragment, step) - turns_of(layout_.plan(), *fragment, *own);
+}
+
+// The stalest first. A missing piece counts as half a log behind, so none drops out of the log.
+std::vector<std::uint32_t> Replay::wanted() const {
+  std::vector<std::uint32_t> all;
+  for (std::uint32_t i = 0; i < pieces_.size(); ++i) {
+    const Piece& piece = pieces_[i];
+    const bool lacks = !piece.step || piece.is_in_base || periods_behind(i, newest_.step) > 0;
+    if (lacks && piece.expected == 0) all.push_back(i);
+  }
+  const std::uint64_t half_a_log =
+      std::max(newest_.logged_steps / 2, near_periods * layout_.plan().fragments);
+  const std::uint64_t of_missing = newest_.step - std::min(newest_.step, half_a_log);
+  std::ranges::stable_sort(all, {}, [&](auto i) { return pieces_[i].step.value_or(of_missing); });
+  return all;
+}
+
+std::optional<PeerId> Replay::donor_for(std::uint32_t piece) {
+  const bool any_will_do = !pieces_[piece].step || pieces_[piece].is_in_base;
+  std::optional<PeerId> best;
+  for (const auto& [donor, step] : donors_) {
+    if (!any_will_do && periods_behind(piece, step) == 0) continue;
+    if (!best || awaited_from_[donor] < awaited_from_[*best]) best = donor;
+  }
+  return best;
+}
+
+// The window keeps the link busy, but its queue short.
+std::vector<std::pair<PeerId, ReplicaQuestion>> Replay::questions(Duration round_trip, Time now) {
+  if (!began_ || donors_.empty()) return {};
+  const std::size_t usual = layout_.pieces()[layout_.pieces_of(0).begin].range.size();
+  const auto least = static_cast<double>(usual * sizeof(float));
+  const double rate = static_cast<double>(received_) / seconds(now - *began_ + Duration{1});
+  const double window = std::min(2 * least + rate * seconds(3 * round_trip + time_queued),
+                                 most_awaited_pieces * least);
+  std::vector<std::pair<PeerId, ReplicaQuestion>> all;
+  if (static_cast<double>(awaited_) > 0.9 * window) return all;  // so that one sort serves several
+  for (const std::uint32_t i : wanted()) {
+    if (static_cast<double>(awaited_) >= window) break;
+    const auto donor = donor_for(i);
+    if (!donor) continue;
+    Piece& piece = pieces_[i];
+    const std::size_t periods = piece.step ? periods_behind(i, newest_.step) : results_per_value;
+    piece.expected = 1 + layout_.pieces()[i].range.size() * sizeof(float) *
+                             std::clamp<std::size_t>(periods, 1, results_per_value) /
+                             results_per_value;
+    piece.asked = *donor;
+    awaited_ += piece.expected;
+    awaited_from_[*donor] += piece.expected;
+    all.emplace_back(*donor, ReplicaQuestion{ReplicaQuestion::Kind::fetch, i, piece.step});
+  }
+  return all;
+}
+
+void Replay::answered(const PeerId& donor, const ReplicaQuestion& question, ByteView answer) {
+  Piece& own = pieces_[question.index];
+  if (own.asked == donor) release(own);
+  received_ += answer.size();
+  if (own.step != question.step) return;  // another donor was faster
+  const auto update = decode_piece_update(answer);
+  if (update && (own.step || !update->values.empty())) {
+    const ReplicaLayout::Piece& where = layout_.pieces()[question.index];
+    const std::span<float> values = values_.part(where.range.begin, where.range.size());
+    if (std::exchange(own.is_in_base, false)) copy_from(start_.base, where.range, values);
+    own.step = update->step;
+    if (layout_.apply(*update, where, values)) return;
+    own.step.reset();
+  }
+  donors_.erase(donor);
+}
+
+bool Replay::is_near() const {
+  for (std::size_t i = layout_.pieces_of(0).begin; i < pieces_.size(); ++i) {
+    if (!pieces_[i].step || periods_behind(i, newest_.step) > near_periods) return false;
+  }
+  return true;
+}
+
+Duration Replay::longest_wait(Duration round_trip) const {
+  return std::max({least_trial, round_trips_of_a_trial * round_trip,
+                   from_seconds(near_periods * newest_.period)});
+}
+
+bool Replay::is_too_slow(Duration round_trip, Time now) const {
+  const Duration spent = now - began_.value_or(now);
+  if (spent < std::max(least_trial, round_trips_of_a_trial * round_trip)) return false;
+  const double best_rate = static_cast<double>(received_ + awaited_) / seconds(spent);
+  return best_rate < hopeless_rate * newest_.logged_rate ||
+         received_ > most_states_received * layout_.elements() * sizeof(float);
+}
+
+std::optional<std::uint64_t> Replay::step() const {
+  for (std::size_t i = 0; i < pieces_.size(); ++i) {
+    const Piece& piece = pieces_[i];
+    const bool is_here = piece.step && *piece.step <= newest_.step && !piece.is_in_base;
+    if (!is_here || periods_behind(i, newest_.step) > 0) return std::nullopt;
+  }
+  return newest_.step;
+}
+
+// With a hair less work, it loses against a member's replica if the two differ after all.
+RunState Replay::take() {
+  for (double& work : newest_.work) work = std::nextafter(work, 0.0);
+  return {.step = newest_.step,
+          .values = std::exchange(values_, {}).values(),
+          .work = std::ranges::min(newest_.work),
+          .position = newest_.position,
+          .work_by_fragment = newest_.work};
+}
+
+DownloadProgress Replay::progress() const {
+  DownloadProgress progress;
+  progress.step = newest_.step;
+  progress.bytes_total = layout_.elements() * sizeof(float);
+  progress.bytes_received = received_;
+  for (std::size_t i = 0; i < pieces_.size(); ++i) {
+    if (pieces_[i].step) progress.bytes += layout_.pieces()[i].range.size() * sizeof(float);
+  }
+  for (const auto& [donor, step] : donors_) progress.donors.push_back(donor);
+  progress.sentence = fmt::format("Catching up with the run: {} % of the model is here.",
+                                  100 * progress.bytes / progress.bytes_total);
+  return progress;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,78 @@
+// Replay: brings a copy of the state to the bytes that the members of an auto run have. Pure.
+//
+// Each piece has a step of its own. A missing piece comes as it is at its donor, and is then kept
+// up to date with the donors' logged results while the other pieces come.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/shared_draft.hpp"
+#include "transfer/replica_layout.hpp"
+
+namespace moshpit {
+
+class Replay {
+ public:
+  struct Start {
+    RunState base{};  // a replica that the members may have had, or nothing
+    double work = 0;  // of this peer's state; a donor has as much, and more than the base
+    // The replicas of a grid differ a little, so its members' fingerprints say nothing.
+    bool trusts_base = false;
+  };
+
+  Replay(const ReplicaLayout& layout, Start start);
+
+  ReplicaQuestion head_question() const { return {.step = start_.base.step}; }
+  // Nothing if the peer has refused, or is gone.
+  void hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now);
+  std::vector<std::pair<PeerId, ReplicaQuestion>> questions(Duration round_trip, Time now);
+  void answered(const PeerId& donor, const ReplicaQuestion& question, ByteView answer);
+
+  bool has_begun() const { return began_.has_value(); }
+  bool has_donor() const { return !donors_.empty(); }
+  // So little is left that the members can wait for it.
+  bool is_near() const;
+  // For so long at most.
+  Duration longest_wait(Duration round_trip) const;
+  // The members make results faster than they come here.
+  bool is_too_slow(Duration round_trip, Time now) const;
+  // The step that all pieces have, if it is the newest one of any donor.
+  std::optional<std::uint64_t> step() const;
+  // Requires: step().
+  RunState take();
+  DownloadProgress progress() const;
+
+ private:
+  struct Piece {
+    std::optional<std::uint64_t> step;
+    bool is_in_base = false;
+    std::size_t expected = 0;  // bytes of the answer that is awaited
+    PeerId asked{};
+  };
+
+  void release(Piece& piece);
+  void pass_over_silent_donors(Time now);
+  void begin(const ReplicaHead& head, Time now);
+  std::uint64_t periods_behind(std::size_t piece, std::uint64_t step) const;
+  std::vector<std::uint32_t> wanted() const;
+  std::optional<PeerId> donor_for(std::uint32_t piece);
+
+  const ReplicaLayout& layout_;
+  Start start_;
+  std::vector<Piece> pieces_;
+  SharedDraft values_;
+  std::map<PeerId, std::uint64_t> donors_;  // and their steps
+  std::map<PeerId, std::size_t> awaited_from_;
+  std::map<PeerId, Time> heard_;
+  std::size_t awaited_ = 0;  // bytes
+  ReplicaHead newest_;
+  std::optional<Time> began_;
+  std::uint64_t received_ = 0;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,89 @@
+#include "transfer/replayer.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <span>
+#include <utility>
+
+namespace moshpit {
+namespace {
+
+constexpr std::size_t most_members_asked = 8;
+constexpr Duration between_polls = std::chrono::milliseconds(40);
+// A dead peer is found out by its link.
+constexpr Duration longest_answer = std::chrono::minutes(10);
+
+}  // namespace
+
+std::vector<Contact> members_to_ask(Network& network) {
+  std::vector<Contact> members = network.connected_peers();
+  std::erase_if(members, [&](const Contact& peer) { return network.is_observer(peer.id); });
+  network.loop().random().shuffle(std::span(members));
+  members.resize(std::min(members.size(), most_members_asked));
+  return members;
+}
+
+Task<Bytes> ask_member(Network& network, PeerId member, ReplicaQuestion question) {
+  const std::optional<Contact> contact = network.contact_of(member);
+  if (!contact) co_return Bytes();
+  const bool is_bulk = question.kind >= ReplicaQuestion::Kind::fetch;
+  const Protocol protocol = is_bulk ? Protocol::pieces : Protocol::replica;
+  const Time deadline = network.loop().now() + longest_answer;
+  Bytes bytes = encode(question);
+  auto answer = co_await network.ask(*contact, protocol, std::move(bytes), deadline);
+  co_return answer ? *std::move(answer) : Bytes();
+}
+
+Replayer::Replayer(Network& network, const ReplicaLayout& layout, Replay::Start start)
+    : network_(network),
+      replay_(layout, std::move(start)),
+      news_(network.loop()),
+      tasks_(network.loop()) {}
+
+Task<bool> Replayer::find_donor() {
+  Loop& loop = network_.loop();
+  Time deadline = loop.now();
+  for (const Contact& member : members_to_ask(network_)) {
+    deadline = std::max(deadline, loop.now() + network_.patience(member.id));
+    if (polled_.size() == most_members_asked) continue;
+    if (polled_.insert(member.id).second) tasks_.spawn(poll(member.id));
+  }
+  unheard_ = polled_;
+  while (!replay_.has_donor() && !unheard_.empty() && loop.now() < deadline) co_await await_news();
+  co_return replay_.has_donor();
+}
+
+Task<> Replayer::await_news() {
+  news_.reset();
+  const Time deadline = network_.loop().now() + between_polls;
+  co_await news_.wait_until(deadline);
+}
+
+Task<> Replayer::poll(PeerId member) {
+  const ReplicaQuestion question = replay_.head_question();
+  while (network_.connected(member)) {
+    const Bytes answer = co_await ask_member(network_, member, question);
+    replay_.hear(member, decode_replica_head(answer), network_.loop().now());
+    unheard_.erase(member);
+    go_on();
+    co_await network_.loop().sleep_for(between_polls);
+  }
+  replay_.hear(member, std::nullopt, network_.loop().now());
+  polled_.erase(member);
+}
+
+Task<> Replayer::fetch(PeerId donor, ReplicaQuestion question) {
+  const Bytes answer = co_await ask_member(network_, donor, question);
+  replay_.answered(donor, question, answer);
+  go_on();
+}
+
+void Replayer::go_on() {
+  news_.set();
+  const Time now = network_.loop().now();
+  for (auto& [donor, question] : replay_.questions(network_.usual_round_trip(), now)) {
+    tasks_.spawn(fetch(donor, std::move(question)));
+  }
+}
+
+}  // namespace moshpit

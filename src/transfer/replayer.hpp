@@ -1,0 +1,44 @@
+// Replayer: carries the questions of a Replay for as long as it lives. One thread: the loop's.
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <vector>
+
+#include "loop/event.hpp"
+#include "loop/task_group.hpp"
+#include "net/network.hpp"
+#include "transfer/replay.hpp"
+
+namespace moshpit {
+
+// Some linked members, in random order.
+std::vector<Contact> members_to_ask(Network& network);
+// Empty if the peer refuses or its link fails. On a slow link this can take minutes.
+Task<Bytes> ask_member(Network& network, PeerId member, ReplicaQuestion question);
+
+class Replayer {
+ public:
+  Replayer(Network& network, const ReplicaLayout& layout, Replay::Start start);
+
+  // Whether the replay has a donor, or finds one within a short time.
+  Task<bool> find_donor();
+  // Until the next answer, or for a short time.
+  Task<> await_news();
+  Replay& replay() { return replay_; }
+  const Replay& replay() const { return replay_; }
+
+ private:
+  Task<> poll(PeerId member);
+  Task<> fetch(PeerId donor, ReplicaQuestion question);
+  void go_on();
+
+  Network& network_;
+  Replay replay_;
+  std::set<PeerId> polled_;
+  std::set<PeerId> unheard_;
+  Event news_;
+  TaskGroup tasks_;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,108 @@
+#include "transfer/replica_server.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace moshpit {
+namespace {
+
+// A visitor that has asked nothing for so long has joined another group, or stopped.
+constexpr Duration visitor_is_kept = std::chrono::minutes(5);
+
+}  // namespace
+
+ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late)
+    : network_(network),
+      layout_(layout),
+      was_late_(std::move(was_late)),
+      log_(layout),
+      latest_(layout.plan().fragments) {
+  network_.serve(Protocol::replica, *this);
+  network_.serve(Protocol::pieces, *this);
+}
+
+ReplicaServer::~ReplicaServer() {
+  network_.stop_serving(Protocol::replica);
+  network_.stop_serving(Protocol::pieces);
+}
+
+std::vector<FollowerWork> ReplicaServer::step_ended(const StepReport& report,
+                                                    const Provenance& provenance) {
+  for (Provenance& one : latest_) {
+    if (!one.tempo) one = provenance;  // until that fragment has had a step
+  }
+  period_ = cadence_for(provenance.tempo.value().costs).period;
+  latest_[fragment_at(layout_.plan(), report.step)] = provenance;
+  const Time now = network_.loop().now();
+  for (const auto& [visitor, asked] : std::map(visitors_)) {
+    const auto has_it = [&peer = visitor](const RoundReport& round) {
+      return std::ranges::count(round.members, peer) > 0;
+    };
+    // A follower's last round can end here after its first question.
+    const bool is_back =
+        std::ranges::any_of(report.rounds, has_it) && asked < now - report.duration;
+    if (is_back || now > asked + visitor_is_kept) forget(visitor);
+  }
+  if (!sponsorship_) return {};
+  return sponsorship_->take_work();
+}
+
+ReplicaHead ReplicaServer::head(std::optional<std::uint64_t> step) const {
+  ReplicaHead own = log_.head(step, network_.loop().now());
+  own.period = seconds(period_);
+  return own;
+}
+
+void ReplicaServer::hear(const PeerId& from, Bytes message) {
+  const auto said = decode_replica_question(message);
+  if (!said || said->kind != ReplicaQuestion::Kind::late) return;
+  was_late_(from, {said->step.value_or(0), said->index});
+}
+
+void ReplicaServer::forget(PeerId peer) {
+  visitors_.erase(peer);
+  if (peer == follower_) dismiss_follower();
+}
+
+Task<Bytes> ReplicaServer::answer(Contact from, Bytes question) {
+  using Kind = ReplicaQuestion::Kind;
+  auto asked = decode_replica_question(question);
+  if (!asked || !log_.has_replica()) co_return Bytes();
+  if (asked->kind != Kind::head) visitors_[from.id] = network_.loop().now();
+  if (asked->kind != Kind::swap && asked->kind != Kind::submit) {
+    co_return is_open_ ? answer_anybody(from.id, *asked) : Bytes();
+  }
+  co_return from.id == follower_ ? answer_follower(*std::move(asked)) : Bytes();
+}
+
+Bytes ReplicaServer::answer_anybody(const PeerId& peer, const ReplicaQuestion& question) {
+  const Time now = network_.loop().now();
+  if (question.kind == ReplicaQuestion::Kind::head) return encode(head(question.step));
+  if (question.kind == ReplicaQuestion::Kind::fetch) {
+    if (question.index >= layout_.pieces().size()) return {};
+    return encode(log_.update(layout_.pieces()[question.index], question.step));
+  }
+  if (question.kind != ReplicaQuestion::Kind::follow || (sponsorship_ && follower_ != peer))
+    return {};
+  follower_ = peer;
+  sponsorship_.emplace(layout_, log_.replica(), question.fingerprints, now);
+  ReplicaHead own = head();
+  own.fingerprints = fingerprints_of(log_.replica());
+  return encode(own);
+}
+
+Bytes ReplicaServer::answer_follower(ReplicaQuestion question) {
+  if (!sponsorship_) return {};
+  if (question.kind == ReplicaQuestion::Kind::swap) {
+    const auto update = sponsorship_->swap_piece(std::move(question), log_.replica());
+    return update ? encode(*update) : Bytes();
+  }
+  if (question.index >= latest_.size()) return {};
+  const Time now = network_.loop().now();
+  ReplicaHead own = head();
+  own.provenance = latest_[question.index];
+  own.verdict = sponsorship_->submit(question, latest_[question.index], own.step, now);
+  return encode(own);
+}
+
+}  // namespace moshpit

@@ -1,0 +1,58 @@
+// ReplicaServer: a member's answers to the peers outside the rounds of an auto run: any number that
+// catch up, and one follower. One thread: the loop's.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "net/network.hpp"
+#include "transfer/result_log.hpp"
+#include "transfer/sponsorship.hpp"
+
+namespace moshpit {
+
+class ReplicaServer final : public Service {
+ public:
+  using WasLate = std::function<void(const PeerId& says, RoundTime)>;
+
+  ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late);
+  ReplicaServer(const ReplicaServer&) = delete;
+  ReplicaServer& operator=(const ReplicaServer&) = delete;
+  ~ReplicaServer() override;
+
+  ResultLog& log() { return log_; }
+  const ResultLog& log() const { return log_; }
+  // Only a peer whose replica is that of a group serves it. Its follower stays in any case.
+  void set_open(bool is_open) { is_open_ = is_open; }
+  void dismiss_follower() { sponsorship_.reset(); }
+  // Returns the follower's work that has come since the last call.
+  std::vector<FollowerWork> step_ended(const StepReport& report, const Provenance& provenance);
+  // Whether a linked peer has taken pieces here, and has not been in this peer's group since.
+  bool has_visitors() const { return !visitors_.empty(); }
+
+  Task<Bytes> answer(Contact from, Bytes question) override;
+  void hear(const PeerId& from, Bytes message) override;
+  void disconnected(const PeerId& peer, LinkEnd /*end*/) override { forget(peer); }
+
+ private:
+  Bytes answer_follower(ReplicaQuestion question);
+  Bytes answer_anybody(const PeerId& peer, const ReplicaQuestion& question);
+  ReplicaHead head(std::optional<std::uint64_t> step = {}) const;
+  void forget(PeerId peer);
+
+  Network& network_;
+  const ReplicaLayout& layout_;
+  WasLate was_late_;
+  Duration period_{0};
+  ResultLog log_;
+  std::vector<Provenance> latest_;  // by fragment
+  bool is_open_ = false;
+  std::optional<Sponsorship> sponsorship_;
+  PeerId follower_;
+  std::map<PeerId, Time> visitors_;  // and their latest questions
+};
+
+}  // namespace moshpit

@@ -1,0 +1,73 @@
+// What a peer outside the rounds of an auto run asks a member (docs/internals/rejoining.md). An
+// empty answer is a refusal.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/provenance.hpp"
+#include "moshpit/codec.hpp"
+
+namespace moshpit {
+
+using Fingerprints = std::vector<std::uint64_t>;  // of each fragment's anchor
+
+struct ReplicaQuestion {
+  enum class Kind : std::uint8_t {
+    // On Protocol::replica. The answer is a ReplicaHead.
+    head,    // with the member's fingerprints at `step`, if it still has them
+    follow,  // the asker has anchors with `fingerprints`, and wants the member as its sponsor
+    submit,  // it has swapped all pieces of fragment `index`, with this `update` and `samples`
+    late,    // a message without an answer: the receiver was late in round `index` of `step`
+    // On Protocol::pieces. The answer is a PieceUpdate.
+    fetch,  // piece `index`, which the asker has as of `step`, or not at all
+    swap,   // a follower's `change` to piece `index`, if any, for that of the run
+  };
+
+  Kind kind = Kind::head;
+  std::uint32_t index = 0;
+  std::optional<std::uint64_t> step{};
+  Fingerprints fingerprints{};
+  Bytes change{};  // in int1
+  Magnitude update{};
+  double samples = 0;
+};
+
+enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };
+
+struct ReplicaHead {
+  std::uint64_t step = 0;
+  std::uint64_t position = 0;
+  std::vector<double> work{};  // by fragment
+  std::uint64_t logged_steps = 0;
+  double logged_rate = 0;  // bytes of results a second
+  Fingerprints fingerprints{};
+  std::optional<Provenance> provenance{};  // for `submit`: of the fragment's latest step
+  WorkVerdict verdict = WorkVerdict::counts;
+  double period = 0;  // the members', in seconds
+};
+
+struct EncodedChunk {
+  std::uint32_t chunk = 0;  // of its fragment
+  Codec codec = Codec::int1;
+  Bytes values;
+};
+
+// Brings a piece to `step`: `values` replace it, if there are any, and the changes are subtracted.
+struct PieceUpdate {
+  std::uint64_t step = 0;
+  Bytes values{};  // fp32
+  std::vector<EncodedChunk> changes{};
+};
+
+Bytes encode(const ReplicaQuestion& question);
+Bytes encode(const ReplicaHead& head);
+Bytes encode(const PieceUpdate& update);
+
+std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes);
+std::optional<ReplicaHead> decode_replica_head(ByteView bytes);
+std::optional<PieceUpdate> decode_piece_update(ByteView bytes);
+
+}  // namespace moshpit
