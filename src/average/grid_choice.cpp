@@ -43,7 +43,10 @@ std::uint32_t GridChoice::fewer_digits(const Known& shape) const {
   return has_room ? smaller->side() : 0;
 }
 
+// Until a run that has outgrown one group has its grid, a second group would drift apart.
 std::uint32_t GridChoice::group_size() const {
+  if (closes_holes_ && is_automatic_ && shape_ == one_group_)
+    return most_in_group(shape_->grid.side());
   return std::max(shape_->grid.side(), 2 * fewer_digits(shape_));
 }
 

@@ -25,7 +25,7 @@ GridKey GridKey::at_random(const Grid& grid, Random& random) {
 }
 
 GridKey GridKey::advanced(std::uint32_t digit) const {
-  MOSHPIT_ASSERT(digit < side_);
+  MOSHPIT_ASSERT(digit < side_ || digits_.empty());
   GridKey next = *this;
   next.lonely_rounds_ = 0;
   if (digits_.empty()) return next;

@@ -53,7 +53,7 @@ bool Attendance::expects_late_peer() const {
 }
 
 std::optional<DownloadProgress> Attendance::download_progress() const {
-  return replayer_ && replayer_->replay().has_donor() ? replayer_->replay().progress()
+  return replayer_ && replayer_->replay().has_donor() ? replayer_->replay().progress(now())
                                                       : downloaded_;
 }
 
@@ -197,7 +197,7 @@ Task<std::optional<RunState>> Attendance::replay() {
   const bool is_near = co_await come_near(replayer);
   if (is_near) {
     const bool is_level = co_await draw_level(replayer);
-    if (is_level) downloaded_ = replayer.replay().progress();
+    if (is_level) downloaded_ = replayer.replay().progress(now());
     if (is_level) state = replayer.replay().take();
   }
   replayer_.reset();

@@ -20,6 +20,8 @@ constexpr std::uint64_t first_steps = 3;
 constexpr double lead_of_a_crowd = 0.125;
 // The lead acts as a momentum, and a larger one would oscillate.
 constexpr double largest_lead = 0.5;
+// A peer that has missed no more keeps its local work.
+constexpr std::uint64_t periods_forgiven = 3;
 
 }  // namespace
 
@@ -228,6 +230,8 @@ void AutoTraining::settle(StepOutcome outcome, Duration computing) {
   if (!outcome.report.rounds.empty()) {
     const Review& review = *outcome.review;
     steps_since_average_ = 0;
+    if (is_shared(outcome) && !review.is_outside && !review.is_behind)
+      shared_step_ = outcome.report.step;
     // An outdated anchor would take the model back until the next period brings the state.
     shadow_.hold(fragment, review.is_behind && !review.is_ahead);
     if (review.provenance.tempo) {
@@ -252,18 +256,25 @@ void AutoTraining::note_attendance(const Review& review, std::uint32_t fragment)
   for (const auto& work : review.follower_work) follower_.add(work);
 }
 
-// The local work began from an outdated model, and is dropped.
+// The local work is dropped if it began from an outdated or rounded model.
 bool AutoTraining::take_up_arrival(Time now) {
   if (!arrival_ || !under_way_.empty()) return false;
   const RunState state = *std::move(arrival_);
   arrival_.reset();
   Attachments(shadow()).load_from_end_of(state.values);
-  training_.take_up(state);
-  follower_.clear();
-  shadow_.replace_model();
+  const bool keeps_work = shared_step_ && !training_.is_outside() &&
+                          state.step <= *shared_step_ + periods_forgiven * plan_.fragments;
   for (std::uint32_t i = 0; i < plan_.fragments; ++i) {
     shadow_.hold(i, false);
-    turns_[i] = {now - period(), local_steps_, samples_};
+    if (keeps_work) shadow_.expect_average(i, 0);
+    if (!keeps_work) turns_[i] = {now - period(), local_steps_, samples_};
+  }
+  if (keeps_work) {
+    training_.rebase(state);
+  } else {
+    training_.take_up(state);
+    shadow_.replace_model();
+    follower_.clear();
   }
   latest_fragment_ = fragment_at(plan_, training_.steps_begun());
   steps_since_average_ = 0;

@@ -113,7 +113,8 @@ class AutoTraining {
   std::optional<RunState> arrival_;
   double unused_steps_ = 0;  // that were too old for this peer's sponsor
   std::vector<Turn> turns_;
-  std::optional<Tempo> agreed_;  // in the latest step
+  std::optional<Tempo> agreed_;               // in the latest step
+  std::optional<std::uint64_t> shared_step_;  // the latest one in a group
   std::uint32_t latest_fragment_;
   std::deque<std::uint32_t> under_way_;  // the fragments, oldest first
   bool can_overlap_ = false;

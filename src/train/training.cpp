@@ -1,6 +1,7 @@
 #include "train/training.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/assert.hpp"
 #include "base/hash.hpp"
@@ -80,6 +81,21 @@ void Training::take_up(const RunState& downloaded) {
   for (Fragment& fragment : state_.fragments()) {
     fragment.lineage.restart(Standing::level, downloaded.work_by_fragment[fragment.index]);
   }
+}
+
+void Training::rebase(const RunState& downloaded) {
+  std::vector<float> changes(parameters());
+  std::vector<LocalWork> waiting;
+  for (Fragment& one : state_.fragments()) {
+    const Range range = one.ranges[0];
+    std::get<OuterSteps>(one.mode).write_change(
+        std::span(changes).subspan(range.begin, range.size()));
+    waiting.push_back(std::exchange(one.waiting, {}));
+  }
+  take_up(downloaded);
+  const std::span<float> own = state_.model().parameters;
+  std::ranges::transform(own, changes, own.begin(), std::minus());
+  for (Fragment& one : state_.fragments()) one.waiting = waiting[one.index];
 }
 
 RunState Training::run_state(std::uint64_t step, std::vector<Values> parts) const {

@@ -120,6 +120,8 @@ class Training {
   void continue_period(const PartialPeriod& period, std::span<const float> parameters);
   // As load_state(), for one that others gave.
   void take_up(const RunState& downloaded);
+  // The same, but the local work stays on top of it. Requires: auto mode.
+  void rebase(const RunState& downloaded);
 
   bool has_failed() const { return state_.model().has_failed(); }
   std::size_t parameters() const { return state_.model().parameters.size(); }

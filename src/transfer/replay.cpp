@@ -189,7 +189,7 @@ RunState Replay::take() {
           .work_by_fragment = newest_.work};
 }
 
-DownloadProgress Replay::progress() const {
+DownloadProgress Replay::progress(Time now) const {
   DownloadProgress progress;
   progress.step = newest_.step;
   progress.bytes_total = layout_.elements() * sizeof(float);
@@ -198,6 +198,11 @@ DownloadProgress Replay::progress() const {
     if (pieces_[i].step) progress.bytes += layout_.pieces()[i].range.size() * sizeof(float);
   }
   for (const auto& [donor, step] : donors_) progress.donors.push_back(donor);
+  if (began_ && progress.bytes > 0) {
+    const auto left = static_cast<double>(progress.bytes_total - progress.bytes);
+    progress.remaining =
+        from_seconds(seconds(now - *began_) * left / static_cast<double>(progress.bytes));
+  }
   progress.sentence = fmt::format("Catching up with the run: {} % of the model is here.",
                                   100 * progress.bytes / progress.bytes_total);
   return progress;

@@ -45,7 +45,7 @@ class Replay {
   std::optional<std::uint64_t> step() const;
   // Requires: step().
   RunState take();
-  DownloadProgress progress() const;
+  DownloadProgress progress(Time now) const;
 
  private:
   struct Piece {
