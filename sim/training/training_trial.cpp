@@ -148,7 +148,8 @@ void Device::settled(const StepReport& report, Duration) {
   std::string groups;
   for (const RoundReport& round : report.rounds) {
     groups +=
-        fmt::format(" {}/{} on {}", round.view.count(), round.members.size(), round.grid.text());
+        fmt::format(" {}/{} on {} ({:.2f} + {:.2f} s)", round.view.count(), round.members.size(),
+                    round.grid.text(), seconds(round.matching), seconds(round.reducing));
   }
   if (run.mode == TrainingMode::automatic) {
     groups += "  " + trainee->auto_training().cadence().value_or(Cadence()).sentence();

@@ -34,7 +34,8 @@ std::vector<PeerId> SlowMembers::round_ended(const RoundReport& report, bool is_
   std::ranges::transform(report.traffic, times.begin(), &MemberTraffic::contributed);
   std::ranges::sort(times);
   const Duration lateness = from_seconds(std::max(least_lateness, costs.local_step / 2));
-  const Duration limit = times_slower * times[(times.size() - 1) / 2] + lateness;
+  const Duration median = times[(times.size() - 1) / 2];
+  const Duration limit = std::max(times_slower * median, median + lateness);
   OwnRound own{report.time, {}, is_narrowest && report.reducing > 2 * lateness};
   std::vector<PeerId> late;
   for (std::size_t i = 0; i < times.size(); ++i) {

@@ -231,8 +231,10 @@ void Matchmaker::hold(Time until) {
   give_up_ = std::max(give_up_, lead_until_ + overtime);
 }
 
+// A slow DHT node delays a group as a late member does.
 bool Matchmaker::misses_somebody() const {
-  return !follows() && std::ranges::any_of(candidates_.all(), [this](const auto& entry) {
+  if (follows()) return false;
+  return !informed_ || std::ranges::any_of(candidates_.all(), [this](const auto& entry) {
     return is_missing(entry.second);
   });
 }

@@ -112,7 +112,7 @@ class Matchmaker {
   void hurry(Time now);
   // Unknown peers may come until then.
   void hold(Time until);
-  // Whether this peer follows nobody, and waits for one that is known to come.
+  // Whether this peer follows nobody, and waits for the DHT or for one that is known to come.
   bool misses_somebody() const;
 
   void tick(Time now);

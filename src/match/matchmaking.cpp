@@ -201,7 +201,9 @@ void Matchmaking::follow_kept() {
   }
 }
 
+// Peers that were told to wait ask again, and so learn that this one does not come.
 void Matchmaking::stand_aside() {
+  for (const auto& [peer, key] : early_.take_all()) tell(peer, Withdrawal{key, 0});
   attending_ = Attending::aside;
   awaited_in_ = 0;
   kept_.keep(std::nullopt);

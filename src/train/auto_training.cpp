@@ -172,7 +172,9 @@ LocalWork AutoTraining::take_work(std::uint32_t fragment, Time now) {
 }
 
 // A change is as old as the fragment's last turn, or as its local steps if they were held back.
+// A peer that has missed that turn leaves the choice to its group, which takes the coarsest codec.
 Codec AutoTraining::codec_for(std::uint32_t fragment, Time now) const {
+  if (turns_[fragment].was_missed) return Codec::int4;
   if (!agreed_) return Codec::int1;
   const auto time_of = [this](std::uint64_t steps) {
     return from_seconds(agreed_->costs.local_step * static_cast<double>(steps));
@@ -268,6 +270,7 @@ bool AutoTraining::take_up_arrival(Time now) {
     shadow_.hold(i, false);
     if (keeps_work) shadow_.expect_average(i, 0);
     if (!keeps_work) turns_[i] = {now - period(), local_steps_, samples_};
+    turns_[i].was_missed = true;
   }
   if (keeps_work) {
     training_.rebase(state);

@@ -89,6 +89,7 @@ class AutoTraining {
     double samples = 0;             // likewise: samples_until()
     std::uint64_t steps = 0;        // in its contribution
     double weight = 0;
+    bool was_missed = false;
   };
 
   bool is_last(std::uint64_t position) const;

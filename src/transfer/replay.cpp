@@ -5,6 +5,7 @@
 #include <cmath>
 #include <fmt/format.h>
 #include <numeric>
+#include <ranges>
 
 namespace moshpit {
 namespace {
@@ -40,7 +41,11 @@ void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now)
     donors_.erase(peer);
     return;
   }
-  if (!began_) begin(*head, now);
+  if (!began_) {
+    begin(*head, now);
+  } else if (donors_.empty()) {
+    *began_ += now - std::ranges::max(std::views::values(heard_));
+  }
   donors_[peer] = head->step;
   heard_[peer] = now;
   pass_over_silent_donors(now);

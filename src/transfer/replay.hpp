@@ -71,7 +71,7 @@ class Replay {
   std::map<PeerId, Time> heard_;
   std::size_t awaited_ = 0;  // bytes
   ReplicaHead newest_;
-  std::optional<Time> began_;
+  std::optional<Time> began_;  // plus the time without a donor, which says nothing of the link
   std::uint64_t received_ = 0;
 };
 
