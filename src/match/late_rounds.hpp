@@ -24,6 +24,10 @@ class LateRounds {
     return rounds_.contains(late.time);
   }
 
+  // Groups that are late in one round share its reports, so that no pause comes between two.
+  Time reported_until(RoundTime time) const { return entry_of(time).until; }
+  Duration next_wait(RoundTime time) const { return entry_of(time).wait * 4 / 3; }
+
   // Until then an incomplete group of this round waits.
   Time hold_for(RoundTime time) const {
     Time until{};
@@ -39,6 +43,10 @@ class LateRounds {
     Time until{};
   };
   static constexpr std::size_t remembered = 8;
+
+  Entry entry_of(RoundTime time) const {
+    return rounds_.contains(time) ? rounds_.at(time) : Entry();
+  }
 
   std::map<RoundTime, Entry> rounds_;
 };

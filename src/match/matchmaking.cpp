@@ -153,9 +153,13 @@ Task<> Matchmaking::report_delays() {
   do {
     co_await network_.loop().sleep_for(spreading);
   } while (!maker_->misses_somebody());
-  for (Duration wait = 2 * spreading; wait <= RoundLate::longest; wait += wait / 3) {
-    hear(network_.id(), RoundLate{maker_->search().time, wait});
-    co_await network_.loop().sleep_for(wait - spreading);
+  const RoundTime time = maker_->search().time;
+  while (late_.next_wait(time) <= RoundLate::longest) {
+    if (late_.reported_until(time) <= now() + spreading) {
+      hear(network_.id(), RoundLate{time, std::max(2 * spreading, late_.next_wait(time))});
+    }
+    const Time due = late_.reported_until(time) - spreading;
+    co_await network_.loop().sleep_until(due > now() ? due : now() + spreading);
   }
 }
 
