@@ -14,6 +14,11 @@ constexpr std::size_t rounds_judged = 6;
 // Seconds. A busy machine can cause shorter delays.
 constexpr double least_lateness = 0.1;
 
+// Short rounds need less of a margin, or a far slower link would hide in it.
+Duration late_from(Duration median, Duration lateness) {
+  return std::clamp(2 * times_slower * median, median + lateness, times_slower * median + lateness);
+}
+
 }  // namespace
 
 bool has_least_bandwidth(const Group& group) {
@@ -34,8 +39,7 @@ std::vector<PeerId> SlowMembers::round_ended(const RoundReport& report, bool is_
   std::ranges::transform(report.traffic, times.begin(), &MemberTraffic::contributed);
   std::ranges::sort(times);
   const Duration lateness = from_seconds(std::max(least_lateness, costs.local_step / 2));
-  const Duration median = times[(times.size() - 1) / 2];
-  const Duration limit = std::max(times_slower * median, median + lateness);
+  const Duration limit = late_from(times[(times.size() - 1) / 2], lateness);
   OwnRound own{report.time, {}, is_narrowest && report.reducing > 2 * lateness};
   std::vector<PeerId> late;
   for (std::size_t i = 0; i < times.size(); ++i) {

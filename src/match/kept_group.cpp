@@ -23,7 +23,7 @@ void KeptGroup::begin(RoundTime time, const Contact& self, RenewalTerms terms,
 }
 
 bool KeptGroup::can_renew(const Contact& self) const {
-  if (!is_intact_ || has_outsider()) return false;
+  if (!is_intact_ || has_outsider() || is_outnumbered()) return false;
   return std::ranges::all_of(group_->members, [&](const Contact& member) {
     if (member.id != self.id) return std::ranges::count(linked_, member.id) > 0;
     // These decide who owns a slice.
@@ -165,6 +165,7 @@ void KeptGroup::round_ended(const RoundReport& report) {
 
 // A peer that is frozen or downloading says nothing, and is forgotten after one round.
 std::vector<PeerId> KeptGroup::expected() const {
+  if (is_outnumbered()) return linked_;
   std::vector<PeerId> peers;
   for (const auto& [peer, speaker] : speakers_) {
     if (speaker.heard_in + 1 >= rounds_) peers.push_back(peer);

@@ -57,6 +57,8 @@ class KeptGroup {
   Messages take_messages() { return std::exchange(messages_, {}); }
 
  private:
+  // As after a partition. The others may be on a grid, and skip steps if this group runs ahead.
+  bool is_outnumbered() const { return group_ && linked_.size() > 2 * group_->size(); }
   enum class Phase : std::uint8_t { waiting, searching, settled };
   struct Speaker {
     std::map<RoundTime, Renewal> said;

@@ -159,7 +159,8 @@ Task<> Matchmaking::report_delays() {
       hear(network_.id(), RoundLate{time, std::max(2 * spreading, late_.next_wait(time))});
     }
     const Time due = late_.reported_until(time) - spreading;
-    co_await network_.loop().sleep_until(due > now() ? due : now() + spreading);
+    const Time next = due > now() ? due : now() + spreading;
+    co_await network_.loop().sleep_until(next);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "train/cost_meter.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/codec_traits.hpp"
@@ -42,16 +43,20 @@ void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
   if (review.round_trip > Duration{0}) round_trips_.add(seconds(review.round_trip));
   follow_group(outcome.report.rounds.back());
   const double between_steps = seconds(computing);
-  double sending = 0;
+  double per_byte = std::numeric_limits<double>::max();
   double bytes = 0;
   for (const RoundReport& round : outcome.report.rounds) {
     if (round.outcome != RoundOutcome::averaged) continue;
-    sending += sending_time(seconds(round.reducing), round_trips_.least());
-    bytes += static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
+    const auto moved = static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
+    const double took = sending_time(seconds(round.reducing), round_trips_.least());
+    if (moved > 0) per_byte = std::min(per_byte, took / moved);
+    bytes += moved;
     computing += round.phases.codec + round.phases.sum;
   }
   computing_.add(fragments_ * seconds(computing));
   if (bytes == 0) return;
+  // A slower round on a grid shows the link of another member, which reports that itself.
+  double sending = per_byte * bytes;
   // A limiter lets short bursts pass at full speed.
   if (review.bandwidth_limit > 0) sending = std::max(sending, bytes / review.bandwidth_limit);
   const double whole = seconds(outcome.report.duration) + between_steps;
