@@ -40,13 +40,14 @@ moshpit_floor(checkpoint LINKS moshpit_wire moshpit_codec)
 moshpit_floor(transfer LINKS moshpit_directory moshpit_codec)
 moshpit_floor(peer LINKS moshpit_average moshpit_transfer)
 moshpit_floor(train LINKS moshpit_peer moshpit_checkpoint)
+moshpit_floor(run LINKS moshpit_train)
 # What passes over a whole model while its training stands still.
 moshpit_vectorise(src/average/apply.cpp src/base/norms.cpp src/train/estimates.cpp src/train/outer_optimizer.cpp src/train/slow_momentum.cpp
                   src/train/moshpit_sgd.cpp src/train/outer_steps.cpp src/train/shadow_model.cpp src/train/step_effect.cpp src/train/weighted_mean.cpp)
 
 add_library(moshpit INTERFACE)
 add_library(moshpit::moshpit ALIAS moshpit)
-target_link_libraries(moshpit INTERFACE moshpit_train)
+target_link_libraries(moshpit INTERFACE moshpit_run)
 target_compile_features(moshpit INTERFACE cxx_std_20)
 include(cmake/install.cmake)
 add_subdirectory(src/torch)

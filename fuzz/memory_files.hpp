@@ -47,6 +47,10 @@ class MemoryFiles final : public FileSystem {
       append(file, bytes);
       return {};
     }
+    Result<void> rewrite_start(ByteView bytes) override {
+      std::ranges::copy(bytes, file.begin());
+      return {};
+    }
     Result<void> sync() override { return {}; }
 
     Bytes& file;

@@ -59,7 +59,8 @@ foreach(name folder_faults page)
 endforeach()
 # The longest come first, so that no core is idle at the end.
 foreach(name examples fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
-             auto optimizer_invite torch_state torch_conventions transformers troubled_peers)
+             auto optimizer_invite torch_state torch_conventions transformers troubled_peers resume
+             data_position stopping framework_resume)
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
 endforeach()
 moshpit_package_test(python_current_export pytorch test/export_test.py $<TARGET_FILE:moshpit_program>)

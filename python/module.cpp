@@ -52,10 +52,25 @@ std::string in_words_of_python(std::string sentence) {
   return sentence;
 }
 
+static const char* name_of_cause(ErrorCause cause) {
+  constexpr std::array names{"other",
+                             "unknown_host",
+                             "connection_refused",
+                             "connection_timeout",
+                             "no_route",
+                             "not_a_peer",
+                             "unknown_invite",
+                             "no_checkpoint",
+                             "corrupt_checkpoints",
+                             "checkpoint_ahead"};
+  return names.at(static_cast<std::size_t>(cause));
+}
+
 void raise(const Error& error) {
   const py::object type = py::module_::import("moshpit").attr("Error");
   const std::string message = in_words_of_python(error.message());
-  PyErr_SetObject(type.ptr(), py::make_tuple(error.code(), message).ptr());
+  PyErr_SetObject(type.ptr(),
+                  py::make_tuple(error.code(), message, name_of_cause(error.cause())).ptr());
   throw py::error_already_set();
 }
 
@@ -186,4 +201,5 @@ PYBIND11_MODULE(_moshpit, module) {
   moshpit::add_peer(module);
   moshpit::add_trainer(module);
   moshpit::add_weights(module);
+  moshpit::add_lifecycle(module);
 }

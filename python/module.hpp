@@ -30,8 +30,9 @@ class PythonPeer : public Peer {
   std::vector<LivePage> pages_;
 };
 
-void add_peer(pybind11::module_& module);     // Peer, and what it tells
-void add_trainer(pybind11::module_& module);  // Trainer, and checkpoints
-void add_weights(pybind11::module_& module);  // the tensors in a checkpoint
+void add_peer(pybind11::module_& module);       // Peer, and what it tells
+void add_trainer(pybind11::module_& module);    // Trainer, and checkpoints
+void add_lifecycle(pybind11::module_& module);  // what moshpit/_run needs of the library
+void add_weights(pybind11::module_& module);    // the tensors in a checkpoint
 
 }  // namespace moshpit

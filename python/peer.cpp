@@ -80,11 +80,13 @@ py::object join_run(const std::string& invite, const std::string& model, std::ui
 // An exception of on_wait() or of a signal handler ends the wait, and is raised after it.
 py::object meet_run(const std::string& invite, std::optional<RunPlan> plan,
                     std::uint64_t checkpoint_step, const std::string& model,
-                    const py::object& on_wait, const py::kwargs& options) {
+                    const py::object& on_wait, bool overtakes, const py::kwargs& options) {
   const auto chosen = with(PeerOptions(), options);
   const Invite parsed = value_or_raise(Invite::parse(invite));
-  const Arrival arrival{
-      .plan = std::move(plan), .checkpoint_step = checkpoint_step, .model = model};
+  const Arrival arrival{.plan = std::move(plan),
+                        .checkpoint_step = checkpoint_step,
+                        .model = model,
+                        .overtakes = overtakes};
   std::exception_ptr raised;
   PyThreadState* const thread = PyThreadState_Get();
   const auto goes_on = [&](const std::string& news) {
@@ -295,12 +297,6 @@ void add_peer(py::module_& module) {
   add_step(module);
   add_standings(module);
   add_options(module);
-  module.def("_plan_to_resume", [](const RunPlan& of_checkpoint, const RunPlan& own) {
-    return value_or_raise(plan_to_resume(of_checkpoint, own));
-  });
-  module.def("_is_of_invite", [](const Checkpoint& checkpoint, const std::string& invite) {
-    return checkpoint.run == value_or_raise(Invite::parse(invite)).run;
-  });
   module.def("_invite_in", [](const py::bytes& text) {
     return value_or_raise(Invite::parse(std::string(text))).text();
   });
@@ -345,13 +341,14 @@ one, it joins as outbound-only, and a UserWarning says how to fix that.)")
       .def_static("join_run", &refuse_to_join, "Any other arguments raise TypeError.")
       .def_static("meet", &meet_run, py::arg("invite"), py::arg("plan") = std::nullopt,
                   py::arg("checkpoint_step") = 0, py::arg("model") = "",
-                  py::arg("on_wait") = py::none(),
+                  py::arg("on_wait") = py::none(), py::arg("overtakes") = true,
                   R"(Like join_run(), but waits for the run, and may start it.
 
 With an invite from `moshpit invite new`, it waits without a timeout. If there is no run, the peer
 with a `plan` and the greatest `checkpoint_step` starts it; pass that checkpoint to Trainer. With
 any other invite it keeps trying for 60 s. Raises Error if the run's plan differs from `plan`.
-on_wait(message) is called whenever the reason for waiting changes.)")
+on_wait(message) is called whenever the reason for waiting changes. A live run that is behind
+`checkpoint_step` continues from there, unless overtakes=False.)")
       .def_static("meet", &refuse_to_meet, "Any other arguments raise TypeError.")
       .def_property_readonly(
           "id", [](const PythonPeer& peer) { return peer.id(); }, "This peer's id.")

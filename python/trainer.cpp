@@ -330,6 +330,25 @@ Result<std::string> save_from(const std::filesystem::path& folder, PythonTrainer
   return trainer.work([&] { return trainer.trainer().save_checkpoint(*path, keep); });
 }
 
+// Returns the step, and a function that saves into a folder. The trainer must outlive that, and
+// without `copies` so must the sections.
+py::tuple take_checkpoint(PythonTrainer& self, bool copies,
+                          const decltype(Checkpoint::notes)& notes,
+                          const std::map<std::string, py::array_t<float>>& sections) {
+  CheckpointExtras extras{notes};
+  for (const auto& [name, values] : sections) {
+    extras.sections.emplace_back(name,
+                                 std::span(values.data(), static_cast<std::size_t>(values.size())));
+  }
+  const auto taken = self.work([&] { return self.trainer().take_checkpoint(copies, extras); });
+  const auto write = [taken, copies, &self](const std::filesystem::path& folder, std::size_t keep) {
+    if (!copies) return self.work([&] { return taken.save(folder.string(), keep); });
+    const Unlocked others_run;
+    return taken.save(folder.string(), keep);
+  };
+  return py::make_tuple(taken.step, py::cpp_function(write));
+}
+
 Checkpoint load_newest(const std::filesystem::path& folder) {
   auto loaded = value_or_raise(load_newest_checkpoint(value_or_raise(typed_path(folder.string()))));
   for (const std::string& sentence : loaded.skipped) {
@@ -451,6 +470,7 @@ over, delete the trainer and the peer instead.)")
           "Returns the seconds that went into training, and into each cause of lost time.")
       .def("dropped", reading(&Trainer::dropped),
            "Returns how often gradients or parameters were dropped for NaN or infinite values.");
+  module.def("_take_checkpoint", &take_checkpoint);
   module.def("save_checkpoint", &save_from, py::arg("folder"), py::arg("checkpoint"),
              py::arg("keep") = 2,
              "Given a Trainer, saves its checkpoint without copying the state into memory first.");

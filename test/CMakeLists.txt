@@ -80,11 +80,14 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   foreach(seed peers IN ZIP_LISTS auto_seeds auto_peers)
     moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2 ${peers})
   endforeach()
+  # Costs that outlast a slow link on a grid. A healed partition. Several late groups in one round.
   # A peer that steps aside while it is awaited, a returning peer's codec, a slow link on a grid,
   # and a replay that has no donor for a while.
-  foreach(seed 3931 4078 4429 4465)
+  foreach(seed 300 2012 2492 3931 4078 4429 4465)
     moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2)
   endforeach()
+  moshpit_sweep(resumed_training check_training --resumes 1 ${training_seeds})
+  moshpit_sweep(resumed_auto_training check_training --auto --resumes 1 ${training_seeds})
   add_test(NAME training_checker_on_a_grid COMMAND check_training 1 6 20)
   set_tests_properties(training_checker_on_a_grid PROPERTIES TIMEOUT ${patience})
 

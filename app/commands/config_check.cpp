@@ -137,12 +137,12 @@ Result<RunSettings> settings_to_meet(const RunOptions& options, const Invite& in
   if (folder.empty()) return own.settings;
   const auto loaded = load_newest_checkpoint(folder);
   if (!loaded) return own.settings;
-  if (auto problem = problem_with_origin(loaded->checkpoint, invite, folder)) return *problem;
   const RunPlan& saved = loaded->checkpoint.plan;
   RunPlan plan = with_options(saved, own.plan);
   plan.grid = *first_grid(options);
   plan.largest_group = largest_group(options);
-  if (const auto same = plan_to_continue(saved, plan, folder); !same) return same.error();
+  const auto course = course_from(folder, {plan, 0, invite, &loaded->checkpoint});
+  if (!course) return course.error();
   return settings_to_continue(saved, own);
 }
 

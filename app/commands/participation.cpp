@@ -130,8 +130,8 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
                      "tokenizer goes to DIR/pieces");
   command
       .add_option("--checkpoint-seconds", options.training.checkpoint_seconds,
-                  "Seconds between checkpoints")
-      ->capture_default_str()
+                  "Seconds between checkpoints (default: 60, or more if copying the model takes "
+                  "over a second)")
       ->check(number_from(0.0, 1e9));
   command.add_option("--keep", options.training.keep, "Number of checkpoints to keep")
       ->capture_default_str()

@@ -25,9 +25,8 @@ Result<LoadedCheckpoint> checkpoint_to_resume(const std::string& folder) {
   }
   auto loaded = load_newest_checkpoint(folder);
   if (loaded) return loaded;
-  // The message goes on after the folder's name if the folder has damaged checkpoints.
-  const std::string why = loaded.error().message();
-  return why.ends_with(folder + ".") ? Error(ErrorCode::io, why + fix) : loaded.error();
+  const Error& why = loaded.error();
+  return why.cause() == ErrorCause::no_checkpoint ? Error(why.code(), why.message() + fix) : why;
 }
 
 Result<RunSettings> settings_to_resume(const RunPlan& plan, const ParticipationOptions& options) {
@@ -50,14 +49,6 @@ std::optional<Error> problem_with_resume(const std::string& resume,
                "itself. Remove --resume.");
 }
 
-std::optional<Error> problem_with_origin(const Checkpoint& checkpoint, const Invite& invite,
-                                         const std::string& folder) {
-  if (checkpoint.run == invite.run) return std::nullopt;
-  return Error(ErrorCode::invalid_argument,
-               folder + " holds a checkpoint of a run with another invite. Pass another folder " +
-                   "with --checkpoints, or continue from it with --resume " + folder + ".");
-}
-
 Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,
                                          const ParticipationOptions& own) {
   const auto read = run_settings_from(of_checkpoint.settings);
@@ -73,12 +64,10 @@ Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,
   return in_folder(own.training.checkpoints, "The checkpoint's " + conflict + ".");
 }
 
-Result<RunPlan> plan_to_continue(RunPlan of_checkpoint, const RunPlan& own,
-                                 const std::string& folder) {
-  of_checkpoint.settings = own.settings;
-  auto plan = plan_to_resume(of_checkpoint, own);
-  if (!plan) return in_folder(folder, plan.error().message());
-  return plan;
+Result<Course> course_from(const std::string& folder, const Circumstances& circumstances) {
+  auto course = decide(circumstances);
+  const bool differs = !course && course.error().code() == ErrorCode::incompatible;
+  return differs ? in_folder(folder, course.error().message()) : course;
 }
 
 }  // namespace moshpit

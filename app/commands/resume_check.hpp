@@ -20,15 +20,12 @@ constexpr const char* adopted_setting = "rate-batch";
 // With a pre-made invite, only the folder of --checkpoints can be resumed.
 std::optional<Error> problem_with_resume(const std::string& resume, const std::string& checkpoints);
 
-// A leftover of another run must not replace this run's model, unless --resume asks for that.
-std::optional<Error> problem_with_origin(const Checkpoint& checkpoint, const Invite& invite,
-                                         const std::string& folder);
-
 // With a pre-made invite, every machine brings the whole plan, so the defaults must match the
 // checkpoint too. The learning rate may change. Requires: the options' settings are completed.
 Result<RunSettings> settings_to_continue(const RunPlan& of_checkpoint,
                                          const ParticipationOptions& own);
-Result<RunPlan> plan_to_continue(RunPlan of_checkpoint, const RunPlan& own,
-                                 const std::string& folder);
+
+// decide(), with errors that name the folder of the checkpoint.
+Result<Course> course_from(const std::string& folder, const Circumstances& circumstances);
 
 }  // namespace moshpit

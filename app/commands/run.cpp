@@ -1,13 +1,11 @@
 // moshpit run: starts a run and is its first member.
 #include "app/commands/run.hpp"
 
-#include <filesystem>
 #include <fmt/format.h>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
-#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -19,8 +17,6 @@
 #include "app/options/idle_options.hpp"
 #include "app/options/layers.hpp"
 #include "app/options/mode_option.hpp"
-#include "app/system/folder_lock.hpp"
-#include "app/training/run_length.hpp"
 #include "app/training/training_files.hpp"
 #include "app/training/way_back.hpp"
 
@@ -38,62 +34,23 @@ constexpr const char* starts_a_new_run =
 constexpr std::uint32_t usual_company = 8;
 constexpr int most_peers = 1'000'000;  // for whom anybody may ask
 
-// A run that trains: anew, or on from a checkpoint, whose plan it takes.
-int start_training(const RunOptions& options, std::optional<Checkpoint> from, const Output& output,
-                   const Interrupt& interrupt, const Invite* premade = nullptr) {
-  const RunSettings& settings = options.participation.settings;
-  const OwnData& data = options.participation.training.data;
-  const auto learner = from ? make_learner_for(from->plan.model, settings, data, options.resume)
-                            : make_learner(settings, data);
-  if (!learner) return output.fail(learner.error());
-  const auto grid = first_grid(options);
-  if (!grid) return output.fail(grid.error());
-  if (from && options.participation.command->count("--steps") > 0) {
-    from->plan.steps = steps_for(from->plan, options.steps);
+// A run that has diverged needs a lower learning rate.
+void change_on_resume(const RunPlan& plan, RunSettings& settings,
+                      const ParticipationOptions& options, const Output& output) {
+  if (options.command->count("--rate") > 0 && settings.rate != options.settings.rate) {
+    output.say(fmt::format("--lr changes from {} to {}, also for the peers that join.",
+                           settings.rate, options.settings.rate));
+    settings.rate = options.settings.rate;
   }
-  RunPlan plan = from ? from->plan : training_plan(options, *grid, **learner);
-  plan.members_to_begin = options.wait_for;
-  if (from && plan.steps > 0 && from->step >= plan.steps) {
-    return end_what_is_over(*from, **learner, options.participation.training.save, output);
-  }
-  const auto folder = FolderLock::take(options.participation.training.checkpoints);
-  if (!folder) return output.fail(folder.error());
-  if (premade) {
-    Assignment assignment{learner->get(), settings, std::move(from)};
-    return meet_and_train(options.participation, *premade, plan, std::move(assignment), output,
-                          interrupt);
-  }
-  auto peer = Peer::start_run(std::move(plan), options.participation.peer, from ? from->step : 0);
-  if (!peer) return output.fail(peer.error());
-  return take_part(*peer, {learner->get(), settings, std::move(from)}, options.participation,
-                   output, interrupt);
-}
-
-// A run that has diverged needs a lower learning rate, or a stricter check of the updates.
-void change_on_resume(RunPlan& plan, RunSettings& settings, const ParticipationOptions& options,
-                      const Output& output) {
-  const auto change = [&](const std::string& name, double& value, double wanted) {
-    if (options.command->count("--" + name) == 0 || value == wanted) return;
-    output.say(fmt::format("--{} changes from {} to {}, also for the peers that join.",
-                           preferred_name(name), value, wanted));
-    value = wanted;
-  };
-  change("rate", settings.rate, options.settings.rate);
-  plan.settings = to_text(settings);
-  const RunPlan asked = with_options(plan, options.plan);
   for (const PlanOption& one : plan_options()) {
-    if (!one.changed_by_resume) continue;
-    if (one.counts_in(plan.mode)) {
-      change(one.name, plan.*one.changed_by_resume, asked.*one.changed_by_resume);
-    } else if (options.command->count("--" + one.name) > 0) {
-      output.say(fmt::format("--{} is ignored: the checkpoint's mode is {}.",
-                             preferred_name(one.name), name_of(plan.mode)));
-    }
+    if (one.counts_in(plan.mode) || options.command->count("--" + one.name) == 0) continue;
+    output.say(fmt::format("--{} is ignored: the checkpoint's mode is {}.",
+                           preferred_name(one.name), name_of(plan.mode)));
   }
 }
 
 int resume_run(RunOptions options, const Output& output, const Interrupt& interrupt,
-               const Invite* premade = nullptr) {
+               const std::optional<Invite>& premade = {}) {
   auto loaded = checkpoint_to_resume(options.resume);
   if (!loaded) return output.fail(loaded.error());
   for (const std::string& skipped : loaded->skipped) output.warn(skipped);
@@ -107,7 +64,7 @@ int resume_run(RunOptions options, const Output& output, const Interrupt& interr
   change_on_resume(plan, *settings, options.participation, output);
   if (options.participation.training.checkpoints == options.resume) output.say(old_ones_go);
   options.participation.settings = *std::move(settings);
-  return start_training(options, std::move(loaded->checkpoint), output, interrupt, premade);
+  return enter_run(options, premade, std::move(loaded->checkpoint), output, interrupt);
 }
 
 int start_averaging_check(const RunOptions& options, const std::optional<Invite>& invite,
@@ -191,7 +148,7 @@ int run_with_invite(RunOptions options, Invite invite, const Output& output,
   }
   if (auto problem = problem_with_resume(options.resume, folder)) return output.fail(*problem);
   complete_settings(options, output);
-  if (!options.resume.empty()) return resume_run(std::move(options), output, interrupt, &invite);
+  if (!options.resume.empty()) return resume_run(std::move(options), output, interrupt, invite);
   return run_with_premade(std::move(options), invite, output, interrupt);
 }
 
@@ -223,7 +180,7 @@ int start_run(RunOptions options) {
   }
   complete_settings(options, output);
   if (!options.resume.empty()) return resume_run(std::move(options), output, interrupt);
-  return start_training(options, std::nullopt, output, interrupt);
+  return enter_run(options, std::nullopt, std::nullopt, output, interrupt);
 }
 
 }  // namespace
@@ -235,19 +192,6 @@ Result<std::optional<Invite>> invite_to_run_with(const RunOptions& options) {
   if (!given || (!is_premade(*given) && !options.resume.empty())) return std::optional<Invite>();
   if (const auto allowed = check_full_access(*given); !allowed) return allowed.error();
   return given;
-}
-
-int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
-                     const Output& output) {
-  std::error_code unknown;
-  const bool saves = !save.empty() && !std::filesystem::exists(save, unknown);
-  if (saves && !save_parameters(save, last, learner)) return output.fail(not_written(save));
-  output.event({{"event", "over"}, {"step", last.step}, {"steps", last.plan.steps}});
-  output.say(fmt::format(
-      "This run is already complete. To extend it, pass --steps with a total of more than {} "
-      "steps.{}",
-      work_in(last.plan, last.step), saves ? " The parameters were saved to " + save + "." : ""));
-  return 0;
 }
 
 std::uint32_t largest_group(const RunOptions& options) {
@@ -303,7 +247,7 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
   declare_plan_options(command, options.participation.plan);
   command.add_option("--resume", options.resume,
                      "Resume from the newest good checkpoint in this folder, with its settings; "
-                     "only --steps, --lr, --outer-lr and --outlier-factor may change. New "
+                     "--steps, --lr and the options of averaging may change. New "
                      "checkpoints go there too, unless you pass --checkpoints");
   command
       .add_option(spellings("wait-for"), options.wait_for,

@@ -34,14 +34,9 @@ std::uint32_t largest_group(const RunOptions& options);
 // Of a run that trains anew.
 RunPlan training_plan(const RunOptions& options, const Grid& grid, Learner& learner);
 
-// No failure: whoever starts again whatever ended is done. What it was to save is written now if it
-// is not there.
-int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
-                     const Output& output);
-
-// Takes part in the run of a pre-made invite, and starts it with this plan if there is none.
-int meet_and_train(const ParticipationOptions& options, const Invite& invite, const RunPlan& plan,
-                   Assignment assignment, const Output& output, const Interrupt& interrupt);
+// Does what decide() says, and trains. Returns the program's exit code.
+int enter_run(const RunOptions& options, const std::optional<Invite>& premade,
+              std::optional<Checkpoint> from, const Output& output, const Interrupt& interrupt);
 
 // Joins, resumes or starts the run of a pre-made invite. Returns the program's exit code.
 int run_with_premade(RunOptions options, const Invite& invite, const Output& output,

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <utility>
 
-#include "net/dial_failure.hpp"
 #include "net/listen_address.hpp"
 #include "train/memory_check.hpp"
 
@@ -28,7 +27,7 @@ std::string in_units(double bytes) {
 }
 
 bool is_this_machine(const ExaminedAddress& one) {
-  return one.failure && dial_failure_of(*one.failure) == DialFailure::itself;
+  return one.failure && one.failure->code() == ErrorCode::invalid_argument;
 }
 
 bool anybody_answers(const Examination& run) {
@@ -47,6 +46,20 @@ struct Diagnosis {
   std::string fix;
 };
 
+Diagnosis explain_by_code(const Error& error, const std::string& start) {
+  switch (error.code()) {
+    case ErrorCode::refused:
+      return {"wrong_secret", "is a peer of another run: it does not accept this invite's secret.",
+              "Use the same invite on all machines, or stop the other run's peer."};
+    case ErrorCode::incompatible:
+      return {"version", "speaks another protocol version.", error.message()};
+    case ErrorCode::invalid_argument:
+      return {"this_machine", "is this machine, and no peer listens there yet.", start + "."};
+    default:
+      return {"failed", "does not answer. " + error.message(), start + "."};
+  }
+}
+
 Diagnosis diagnosis_of(const Address& address, const Error& error, bool is_premade) {
   const std::string start = is_premade
                                 ? "Start 'moshpit run' or 'moshpit helper' with this invite "
@@ -59,33 +72,25 @@ Diagnosis diagnosis_of(const Address& address, const Error& error, bool is_prema
           : "Check that the machine is up. Open TCP port {} in its firewall or security group, "
             "and forward it if the machine is behind a router.";
   const std::string open_port = fmt::format(fmt::runtime(open), address.port);
-  switch (dial_failure_of(error)) {
-    case DialFailure::name:
+  switch (error.cause()) {
+    case ErrorCause::unknown_host:
       return {"name", "has a host name that cannot be resolved.",
               "Check the spelling and this machine's DNS, or use an invite with an IP address."};
-    case DialFailure::refused:
+    case ErrorCause::connection_refused:
       return {"refused", "refused the connection: nothing listens on that port.",
               start + ". If it is running, check its --listen option."};
-    case DialFailure::filtered:
+    case ErrorCause::connection_timeout:
       return {"filtered", "does not answer: a firewall drops the packets, or the machine is down.",
               open_port};
-    case DialFailure::no_route:
+    case ErrorCause::no_route:
       return {"no_route", "cannot be reached: there is no route to it.",
               "Check this machine's network connection. " + open_port};
-    case DialFailure::not_a_peer:
+    case ErrorCause::not_a_peer:
       return {"not_a_peer", "accepts connections, but does not answer as a moshpit peer.",
               "Another program has that port, or the peer is frozen. " + start + "."};
-    case DialFailure::wrong_secret:
-      return {"wrong_secret", "is a peer of another run: it does not accept this invite's secret.",
-              "Use the same invite on all machines, or stop the other run's peer."};
-    case DialFailure::version:
-      return {"version", "speaks another protocol version.", error.message()};
-    case DialFailure::itself:
-      return {"this_machine", "is this machine, and no peer listens there yet.", start + "."};
-    case DialFailure::other:
-      break;
+    default:
+      return explain_by_code(error, start);
   }
-  return {"failed", "does not answer. " + error.message(), start + "."};
 }
 
 Finding of_address(const Checkup& checkup, const Examination& run, const ExaminedAddress& one) {

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 #include <system_error>
 
-#include "net/dial_failure.hpp"
 #include "net/handshake.hpp"
 
 namespace moshpit {
@@ -41,21 +40,18 @@ std::string problems(const Checkup& checkup) {
   return text;
 }
 
-Error unreachable_for(std::string_view why) { return {ErrorCode::unreachable, std::string(why)}; }
-Error unreachable_for(std::errc why) {
-  return unreachable_for(std::make_error_code(why).message());
-}
+Error unreachable_for(ErrorCause why) { return {ErrorCode::unreachable, "No answer.", why}; }
 
 TEST(Findings, NameWhyAnAddressDoesNotAnswer) {
   const std::vector<std::pair<std::string, Error>> failures{
-      {"name", unreachable_for(name_is_unknown)},
-      {"refused", unreachable_for(std::errc::connection_refused)},
-      {"filtered", unreachable_for(connecting_timed_out)},
-      {"no_route", unreachable_for(std::errc::network_unreachable)},
-      {"not_a_peer", unreachable_for(handshake_is_unanswered)},
+      {"name", unreachable_for(ErrorCause::unknown_host)},
+      {"refused", unreachable_for(ErrorCause::connection_refused)},
+      {"filtered", unreachable_for(ErrorCause::connection_timeout)},
+      {"no_route", unreachable_for(ErrorCause::no_route)},
+      {"not_a_peer", unreachable_for(ErrorCause::not_a_peer)},
       {"wrong_secret", explain({RefusalReason::not_a_member}, there.text())},
       {"version", explain({RefusalReason::wrong_version, 11}, there.text())},
-      {"failed", unreachable_for("Too many open files")}};
+      {"failed", unreachable_for(ErrorCause::other)}};
   for (const auto& [result, error] : failures) {
     Checkup checkup = healthy();
     run_of(checkup).addresses.push_back({there, error});

@@ -45,7 +45,7 @@ std::vector<std::string> idle_options(const RunOptions& options) {
   constexpr const char* has_a_plan = "a resumed run keeps the checkpoint's settings";
   for (const PlanOption& option : plan_options()) {
     if (resumes) {
-      if (!option.changed_by_resume) note(option.name, has_a_plan);
+      if (option.copy == nullptr) note(option.name, has_a_plan);
     } else if (!option.counts_in(options.participation.plan.mode)) {
       note(option.name, "it applies only to --mode " + names(option.modes));
     }

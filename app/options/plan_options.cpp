@@ -32,6 +32,20 @@ std::string word_of(const RunPlan& plan) {
   return std::string(name_of(plan.*field));
 }
 
+template <auto field>
+void copy_of(const RunPlan& from, RunPlan& to) {
+  to.*field = from.*field;
+}
+
+template <auto field>
+PlanOption changeable(const char* name, const std::vector<TrainingMode>& modes) {
+  if constexpr (std::is_same_v<decltype(field), Codec RunPlan::*>) {
+    return {name, modes, word_of<field>, copy_of<field>};
+  } else {
+    return {name, modes, number_of<field>, copy_of<field>};
+  }
+}
+
 std::string period_seconds_of(const RunPlan& plan) {
   return fmt::format("{}", seconds(plan.period_time));
 }
@@ -55,26 +69,25 @@ bool PlanOption::counts_in(TrainingMode mode) const {
 
 const std::vector<PlanOption>& plan_options() {
   using enum TrainingMode;
+  static const std::vector<TrainingMode> any{moshpit_sgd, collective, outer, automatic};
+  static const std::vector<TrainingMode> periodic{moshpit_sgd, outer};
   static const std::vector<PlanOption> all{
-      {"mode", {moshpit_sgd, collective, outer, automatic}, word_of<&RunPlan::mode>},
-      {"rounds", {moshpit_sgd, collective, outer, automatic}, number_of<&RunPlan::rounds>},
-      {"seed", {moshpit_sgd, collective, outer, automatic}, number_of<&RunPlan::seed>},
-      {"codec", {moshpit_sgd, collective, outer}, word_of<&RunPlan::codec>},
-      {"overlap", {moshpit_sgd, collective, outer, automatic}, number_of<&RunPlan::overlap>},
-      {"period", {moshpit_sgd, outer}, number_of<&RunPlan::period>},
-      {"period-seconds", {moshpit_sgd, outer}, period_seconds_of},
-      {"fragments", {moshpit_sgd, outer}, number_of<&RunPlan::fragments>},
-      {"merge", {moshpit_sgd, outer}, merge_of},
-      {"slow-momentum", {moshpit_sgd}, number_of<&RunPlan::slow_momentum>},
-      {"target-batch", {collective}, number_of<&RunPlan::target_batch>},
-      {"state-every", {collective, outer, automatic}, number_of<&RunPlan::state_every>},
-      {"state-codec", {collective, outer, automatic}, word_of<&RunPlan::state_codec>},
-      {"outer-rate", {outer}, number_of<&RunPlan::outer_rate>, &RunPlan::outer_rate},
-      {"outer-momentum", {outer}, number_of<&RunPlan::outer_momentum>},
-      {"outlier-factor",
-       {moshpit_sgd, collective, outer, automatic},
-       number_of<&RunPlan::outlier_factor>,
-       &RunPlan::outlier_factor},
+      {"mode", any, word_of<&RunPlan::mode>},
+      changeable<&RunPlan::rounds>("rounds", any),
+      {"seed", any, number_of<&RunPlan::seed>},
+      changeable<&RunPlan::codec>("codec", {moshpit_sgd, collective, outer}),
+      changeable<&RunPlan::overlap>("overlap", any),
+      changeable<&RunPlan::period>("period", periodic),
+      {"period-seconds", periodic, period_seconds_of, copy_of<&RunPlan::period_time>},
+      changeable<&RunPlan::fragments>("fragments", periodic),
+      {"merge", periodic, merge_of, copy_of<&RunPlan::merge>},
+      changeable<&RunPlan::slow_momentum>("slow-momentum", {moshpit_sgd}),
+      changeable<&RunPlan::target_batch>("target-batch", {collective}),
+      changeable<&RunPlan::state_every>("state-every", {collective, outer, automatic}),
+      changeable<&RunPlan::state_codec>("state-codec", {collective, outer, automatic}),
+      changeable<&RunPlan::outer_rate>("outer-rate", {outer}),
+      changeable<&RunPlan::outer_momentum>("outer-momentum", {outer}),
+      changeable<&RunPlan::outlier_factor>("outlier-factor", any),
   };
   return all;
 }
@@ -181,6 +194,18 @@ RunPlan with_options(RunPlan plan, const PlanOptions& options) {
     plan.outer_momentum = options.outer_momentum;
   }
   plan.overlap = options.overlap.value_or(usual_overlap(plan));
+  return plan;
+}
+
+RunPlan with_given_options(RunPlan plan, PlanOptions options, const CLI::App& command) {
+  options.mode = plan.mode;
+  const RunPlan asked = with_options(plan, options);
+  const bool follows_period = !options.overlap && plan.overlap == usual_overlap(plan);
+  for (const PlanOption& one : plan_options()) {
+    const bool is_given = command.count("--" + one.name) > 0;
+    if (is_given && one.copy != nullptr && one.counts_in(plan.mode)) one.copy(asked, plan);
+  }
+  if (follows_period) plan.overlap = usual_overlap(plan);
   return plan;
 }
 

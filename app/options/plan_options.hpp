@@ -36,7 +36,7 @@ struct PlanOption {
   std::string name;
   std::vector<TrainingMode> modes;  // in which it says something
   std::string (*text_in)(const RunPlan& plan);
-  double RunPlan::*changed_by_resume = nullptr;  // the field, if --resume may change it
+  void (*copy)(const RunPlan& from, RunPlan& to) = nullptr;  // if --resume may change it
 
   bool counts_in(TrainingMode mode) const;
 };
@@ -47,6 +47,9 @@ void declare_plan_options(CLI::App& command, PlanOptions& options);
 
 // Where they name no overlap, the plan gets the usual one.
 RunPlan with_options(RunPlan plan, const PlanOptions& options);
+
+// The plan of a checkpoint, with the options that were given to the command.
+RunPlan with_given_options(RunPlan plan, PlanOptions options, const CLI::App& command);
 
 // What was given to the command and the run has otherwise: "mode is outer and not collective,
 // period is 8 and not 4". Empty if there is no such thing.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 
-#include "base/fragments.hpp"
+#include "moshpit/lifecycle.hpp"
 
 namespace moshpit {
 namespace {
@@ -19,17 +19,11 @@ const char* unit_of(const RunPlan& plan) {
 
 }  // namespace
 
-// The inverse of steps_for(). Where changes are averaged, a step of the state takes in no work.
-std::uint64_t work_in(const RunPlan& plan, std::uint64_t averaging_steps) {
-  const std::uint64_t steps = steps_of_work(plan, averaging_steps);
-  return counts_local_steps(plan) ? local_steps_until(plan, steps) : steps / plan.fragments;
-}
-
 std::string how_far(const RunPlan& plan, std::uint64_t averaging_steps, std::uint64_t since) {
   const std::uint64_t done =
-      work_in(plan, averaging_steps) + (counts_local_steps(plan) ? since : 0);
+      optimizer_steps_at(plan, averaging_steps) + (counts_local_steps(plan) ? since : 0);
   if (plan.steps == 0) return fmt::format("{} {}", unit_of(plan), done);
-  const std::uint64_t all = work_in(plan, plan.steps - 1);
+  const std::uint64_t all = optimizer_steps_at(plan, plan.steps - 1);
   return fmt::format("{} {} of {}", unit_of(plan), std::min(done, all), all);
 }
 

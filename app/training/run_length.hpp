@@ -5,13 +5,9 @@
 #include <cstdint>
 #include <string>
 
-#include "moshpit/run_plan.hpp"
+#include "moshpit/lifecycle.hpp"
 
 namespace moshpit {
-
-// What is done of --steps after so many averaging steps: local steps of a peer that misses none, in
-// a collective run steps of all together, and by time periods.
-std::uint64_t work_in(const RunPlan& plan, std::uint64_t averaging_steps);
 
 // "local step 112 of 400": after so many averaging steps, and local ones of this peer since.
 std::string how_far(const RunPlan& plan, std::uint64_t averaging_steps, std::uint64_t since);

@@ -23,9 +23,9 @@ TEST(RunLength, IsWhatWasAskedFor) {
   for (const TrainingMode mode : {moshpit_sgd, collective, outer}) {
     for (std::uint64_t periods = 1; periods < 30; ++periods) {
       const RunPlan by_steps = plan_of(mode, 16 * periods);
-      EXPECT_EQ(work_in(by_steps, by_steps.steps - 1), 16 * periods);
+      EXPECT_EQ(optimizer_steps_at(by_steps, by_steps.steps - 1), 16 * periods);
       const RunPlan by_time = plan_of(mode, periods, 10s);
-      EXPECT_EQ(work_in(by_time, by_time.steps - 1), periods);
+      EXPECT_EQ(optimizer_steps_at(by_time, by_time.steps - 1), periods);
     }
   }
 }
@@ -37,7 +37,7 @@ TEST(RunLength, IsWhatMoreStepsMustExceed) {
   for (const TrainingMode mode : {moshpit_sgd, collective, outer}) {
     const RunPlan plan = plan_of(mode, 1);
     for (std::uint64_t ended = 1; ended < 30; ++ended) {
-      EXPECT_GE(steps_for(plan, work_in(plan, ended) + 1), ended + 2);
+      EXPECT_GE(steps_for(plan, optimizer_steps_at(plan, ended) + 1), ended + 2);
     }
   }
 }

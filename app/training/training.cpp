@@ -91,7 +91,10 @@ class LocalWork {
     for (const StepReport& report : applied) step_settled(report);
     // A checkpoint of the risen loss makes the folder protect the last good one.
     const bool has_risen = divergence_.loss_has_risen(losses_.smoothed());
-    if ((has_risen || files_.checkpoint_is_due()) && is_worth_keeping()) write_checkpoint();
+    if (has_risen && is_worth_keeping()) write_checkpoint();
+    tell_written(false);
+    if (files_.checkpoint_is_due() && is_worth_keeping())
+      files_.begin_checkpoint(losses_.smoothed());
     if (has_risen) divergence_.tell_rise(trainer_.steps_begun());
     const bool goes_on = !interrupt_.requested();  // or it has left, and knows nothing new
     if (goes_on && teller_.progress_is_due()) teller_.tell_progress(losses_.recent());
@@ -143,7 +146,9 @@ class LocalWork {
   void note_loss(double loss) {
     const bool diverged_before = losses_.diverge();
     losses_.add(loss);
-    if (!diverged_before && losses_.diverge()) divergence_.tell_not_finite(trainer_.steps_begun());
+    if (diverged_before || !losses_.diverge()) return;
+    tell_written(true);
+    divergence_.tell_not_finite(trainer_.steps_begun());
   }
 
   void tell_warnings() {
@@ -164,7 +169,15 @@ class LocalWork {
   // Training goes on where the disk does not. Returns why none was written that was to be.
   std::optional<Error> write_checkpoint() {
     if (options_.checkpoints.empty()) return std::nullopt;
-    const auto file = files_.write_checkpoint(losses_.smoothed());
+    tell_written(true);
+    return tell_checkpoint(files_.write_checkpoint(losses_.smoothed()));
+  }
+
+  void tell_written(bool waits) {
+    if (const auto file = files_.take_written(waits)) tell_checkpoint(*file);
+  }
+
+  std::optional<Error> tell_checkpoint(const Result<std::string>& file) {
     const std::string problem = file ? "" : file.error().message();
     output_.event({{"event", "checkpoint"}, {"file", file ? *file : ""}, {"problem", problem}});
     divergence_.look_at_checkpoints(trainer_.steps_begun());

@@ -21,7 +21,7 @@ struct TrainingOptions {
   double effort = 1;              // share of one core that computing takes; 1: all there is
   std::string save;               // file for the final parameters, raw fp32
   std::string checkpoints;        // folder for checkpoints; empty: none are written
-  double checkpoint_seconds = 60;
+  std::optional<double> checkpoint_seconds;
   std::size_t keep = 3;  // of them
 };
 

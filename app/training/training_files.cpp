@@ -18,10 +18,6 @@ namespace {
 
 constexpr const char* pieces = ".pieces";
 
-// Nobody trains while a checkpoint is written: on a slow disk that is to take a twentieth of the
-// time at most.
-constexpr int trained_between = 20;
-
 std::string settings_without_rate(const RunPlan& plan) {
   auto settings = run_settings_from(plan.settings);
   if (!settings) return plan.settings;
@@ -111,11 +107,6 @@ Result<std::string> keep_vocabulary(const TrainingOptions& options, Result<std::
                "Cannot write the tokenizer to " + beside + ". Check the free disk space.");
 }
 
-Duration pause_between_checkpoints(const TrainingOptions& options, Duration took) {
-  const std::chrono::duration<double> wanted(options.checkpoint_seconds);
-  return std::max(std::chrono::duration_cast<Duration>(wanted), trained_between * took);
-}
-
 // What is unfinished may be what takes the room.
 Error not_written(const std::string& file) {
   std::error_code unknown;
@@ -136,26 +127,46 @@ std::string where_the_parameters_are(const TrainingOptions& options) {
 
 TrainingFiles::TrainingFiles(const TrainingOptions& options, const Trainer& trainer,
                              Learner& learner)
-    : options_(options),
-      trainer_(trainer),
-      learner_(learner),
-      next_checkpoint_(Clock::now() + pause_between_checkpoints(options, Duration(0))) {}
+    : options_(options), trainer_(trainer), learner_(learner) {
+  if (options.checkpoint_seconds)
+    policy_ = CheckpointPolicy(from_seconds(*options.checkpoint_seconds));
+}
 
 bool TrainingFiles::checkpoint_is_due() const {
-  return is_outdated_ && Clock::now() >= next_checkpoint_;
+  return is_outdated_ && !options_.checkpoints.empty() && policy_.is_due(Clock::now() - began_);
+}
+
+TakenCheckpoint TrainingFiles::take_checkpoint(bool copies, std::optional<double> loss) {
+  is_outdated_ = false;
+  const auto began = Clock::now();
+  CheckpointExtras extras;
+  if (loss) extras.notes.emplace_back(loss_note, fmt::format("{}", *loss));
+  TakenCheckpoint taken = trainer_.take_checkpoint(copies, extras);
+  policy_.save_began(Clock::now() - began);
+  step_taken_ = taken.step;
+  return taken;
+}
+
+Result<std::string> TrainingFiles::conclude(Result<std::string> file) {
+  file = keep_vocabulary(options_, std::move(file), learner_);
+  policy_.save_ended(Clock::now() - began_);
+  if (file) step_kept_ = step_taken_;
+  return file;
 }
 
 Result<std::string> TrainingFiles::write_checkpoint(std::optional<double> loss) {
-  is_outdated_ = false;
-  const auto began = Clock::now();
-  decltype(Checkpoint::notes) notes;
-  if (loss) notes.emplace_back(loss_note, fmt::format("{}", *loss));
-  auto file = keep_vocabulary(
-      options_, trainer_.save_checkpoint(options_.checkpoints, options_.keep, notes), learner_);
-  const auto now = Clock::now();
-  next_checkpoint_ = now + pause_between_checkpoints(options_, now - began);
-  if (file) step_kept_ = trainer_.checkpoint_step();
-  return file;
+  return conclude(take_checkpoint(false, loss).save(options_.checkpoints, options_.keep));
+}
+
+// Without a thread to spare, take_written() does the work.
+void TrainingFiles::begin_checkpoint(std::optional<double> loss) {
+  writing_ = std::async(take_checkpoint(true, loss).save, options_.checkpoints, options_.keep);
+}
+
+std::optional<Result<std::string>> TrainingFiles::take_written(bool waits) {
+  if (!writing_.valid()) return std::nullopt;
+  if (!waits && writing_.wait_for(Duration{0}) == std::future_status::timeout) return std::nullopt;
+  return conclude(writing_.get());
 }
 
 bool TrainingFiles::save(const std::string& file) const {

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <future>
 #include <optional>
 #include <string>
 
@@ -30,9 +31,6 @@ bool save_parameters(const std::string& file, const Checkpoint& checkpoint, Lear
 Result<std::string> keep_vocabulary(const TrainingOptions& options, Result<std::string> file,
                                     const Learner& learner);
 
-// From the end of a checkpoint that took so long to the next one.
-Duration pause_between_checkpoints(const TrainingOptions& options, Duration took);
-
 Error not_written(const std::string& file);
 
 // A sentence on where those of a training that is over are, or how to get them. Empty if they are
@@ -50,6 +48,9 @@ class TrainingFiles {
   bool checkpoint_is_due() const;
   // Its file. `loss`: the smoothed one, by which a divergence is recognised.
   Result<std::string> write_checkpoint(std::optional<double> loss = {});
+  // The same on another thread. Call take_written() until it returns the result.
+  void begin_checkpoint(std::optional<double> loss);
+  std::optional<Result<std::string>> take_written(bool waits);
   // Of the last checkpoint that was written, if any was.
   std::optional<std::uint64_t> step_kept() const { return step_kept_; }
 
@@ -59,10 +60,16 @@ class TrainingFiles {
  private:
   using Clock = std::chrono::steady_clock;
 
+  TakenCheckpoint take_checkpoint(bool copies, std::optional<double> loss);
+  Result<std::string> conclude(Result<std::string> file);
+
   const TrainingOptions& options_;
   const Trainer& trainer_;
   Learner& learner_;
-  Clock::time_point next_checkpoint_;
+  Clock::time_point began_ = Clock::now();
+  CheckpointPolicy policy_;
+  std::future<Result<std::string>> writing_;
+  std::uint64_t step_taken_ = 0;
   bool is_outdated_ = false;  // the last checkpoint
   std::optional<std::uint64_t> step_kept_;
 };

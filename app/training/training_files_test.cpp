@@ -92,13 +92,5 @@ TEST(TrainingFiles, WhoeverHasTrainedIsToldWhereTheParametersAre) {
   EXPECT_EQ(where_the_parameters_are(options), "saved the parameters to file");
 }
 
-// One that takes as long as the time between two would be all that a peer does.
-TEST(TrainingFiles, OnASlowDiskThereIsMoreTimeBetweenCheckpoints) {
-  TrainingOptions options;
-  options.checkpoint_seconds = 60;
-  EXPECT_EQ(pause_between_checkpoints(options, 2s), 60s);
-  EXPECT_EQ(pause_between_checkpoints(options, 60s), 20min);
-}
-
 }  // namespace
 }  // namespace moshpit

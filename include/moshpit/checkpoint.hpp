@@ -11,6 +11,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,6 +55,19 @@ struct Checkpoint {
 // them to diverged.checkpoint.
 Result<std::string> save_checkpoint(const std::string& folder, const Checkpoint& checkpoint,
                                     std::size_t keep);
+
+// What a caller adds to a Trainer's checkpoint. Notes that the Trainer writes itself stay its own.
+struct CheckpointExtras {
+  std::vector<std::pair<std::string, std::string>> notes{};
+  std::vector<std::pair<std::string, std::span<const float>>> sections{};
+};
+
+// A checkpoint that has been taken and is not saved yet: Trainer::take_checkpoint().
+struct TakenCheckpoint {
+  std::uint64_t step = 0;
+  // As save_checkpoint(). Requires: the Trainer's peer still exists.
+  std::function<Result<std::string>(const std::string& folder, std::size_t keep)> save;
+};
 
 struct LoadedCheckpoint {
   Checkpoint checkpoint;

@@ -38,6 +38,8 @@ struct Arrival {
   std::uint64_t elements = 0;
   // Default: none with a pre-made invite. Any other invite gets 60 s, as its run may be over.
   std::optional<Duration> timeout{};
+  // If false, checkpoint_step only decides who starts the run, and never moves a live one forward.
+  bool overtakes = true;
 };
 
 // Called on the thread of meet(), several times a second with a pre-made invite, and otherwise
@@ -52,8 +54,8 @@ using WhileWaiting = std::function<bool(const std::string& news)>;
 Result<Peer> meet(const Invite& invite, const Arrival& arrival, const PeerOptions& options,
                   const WhileWaiting& while_waiting = {});
 
-// The plan with which a peer that wants `own` continues from a checkpoint. The plans may differ as
-// for Arrival::plan, and in steps, outer_rate and outlier_factor. Error: incompatible.
+// The plan with which a peer that wants `own` continues from a checkpoint. It has the checkpoint's
+// tensors, and all else from `own`; see also lifecycle.hpp. Error: incompatible.
 Result<RunPlan> plan_to_resume(const RunPlan& of_checkpoint, const RunPlan& own);
 
 }  // namespace moshpit

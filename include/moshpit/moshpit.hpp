@@ -9,6 +9,7 @@
 #include "moshpit/health.hpp"
 #include "moshpit/ids.hpp"
 #include "moshpit/invite.hpp"
+#include "moshpit/lifecycle.hpp"
 #include "moshpit/meeting.hpp"
 #include "moshpit/peer.hpp"
 #include "moshpit/report.hpp"

@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -294,6 +295,13 @@ class Peer {
   void publish_checkpoint(std::uint64_t step);
   // Adds this peer's goodput to what it publishes. A Trainer does so itself.
   void publish_time_use(const TimeUse& use);
+
+  // Tells the connected peers a few bytes at once, such as which data this peer has used. Each
+  // bulletin replaces the one before. Error: invalid_argument, if it is empty or too long.
+  static constexpr std::size_t bulletin_limit = 4096;
+  Result<void> post_bulletin(std::string bytes);
+  // The latest one of each connected peer.
+  std::map<PeerId, std::string> bulletins() const;
 
   // Of a collective run: the samples that this peer has worked on since it last handed any over,
   // and its speed. The others hear of it within seconds.

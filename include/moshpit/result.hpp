@@ -23,15 +23,32 @@ enum class ErrorCode {
   cancelled,         // the peer is leaving
 };
 
+// Tells errors of one code apart, so that nobody has to read their messages.
+enum class ErrorCause {
+  other,
+  unknown_host,
+  connection_refused,  // the machine is there, and nothing listens at the port
+  connection_timeout,
+  no_route,
+  not_a_peer,           // something accepted the connection, and did not complete the handshake
+  unknown_invite,       // a peer turned the connection away before it looked at the secret
+  no_checkpoint,        // the folder has no checkpoint file
+  corrupt_checkpoints,  // it has some, and all of them were read and are invalid
+  checkpoint_ahead,     // of the run that this peer has joined
+};
+
 class Error {
  public:
-  Error(ErrorCode code, std::string message) : code_(code), message_(std::move(message)) {}
+  Error(ErrorCode code, std::string message, ErrorCause cause = ErrorCause::other)
+      : code_(code), cause_(cause), message_(std::move(message)) {}
 
   ErrorCode code() const { return code_; }
+  ErrorCause cause() const { return cause_; }
   const std::string& message() const { return message_; }
 
  private:
   ErrorCode code_;
+  ErrorCause cause_;
   std::string message_;
 };
 

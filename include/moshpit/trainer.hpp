@@ -74,9 +74,8 @@ class Trainer {
   bool has_state() const;
 
   // The state of the run as this peer has it, for save_checkpoint(): a run goes on from there. Its
-  // section "state" begins with the parameters and the statistics. Not in it: gradients of a
-  // collective run that no step has taken in yet; of an outer run, the memory of this peer's own
-  // optimizer; of a slow momentum what the last steps moved by. Steps in which the peers of a run
+  // section "state" begins with the parameters and the statistics. Not in it: own_memory, and
+  // what the last steps of a slow momentum moved by. Steps in which the peers of a run
   // that is over came to agree are not counted. It keeps the local steps since the last averaging
   // step, so a resumed run continues within the period; wait_for_step() first makes that exact.
   Checkpoint checkpoint() const;
@@ -86,6 +85,9 @@ class Trainer {
   Result<std::string> save_checkpoint(
       const std::string& folder, std::size_t keep,
       const std::vector<std::pair<std::string, std::string>>& notes = {}) const;
+  // With `copies`, any thread may save the result while training goes on. The copy of a large state
+  // lies in a temporary file. Otherwise save it on this thread, before the next batch.
+  TakenCheckpoint take_checkpoint(bool copies, const CheckpointExtras& extras = {}) const;
   // Checkpoint::step of a checkpoint that is taken now.
   std::uint64_t checkpoint_step() const;
 

@@ -39,12 +39,14 @@ class Error(Exception):
     The failure of another peer during training is not an error: it is listed in RoundReport.lost.
 
     `code` is "invalid_argument", "refused", "unreachable", "address_in_use", "incompatible",
-    "bad_data", "io" or "cancelled".
+    "bad_data", "io" or "cancelled". `cause` tells some errors of one code apart, such as
+    "no_checkpoint" and "corrupt_checkpoints".
     """
 
-    def __init__(self, code: str, message: str) -> None:
+    def __init__(self, code: str, message: str, cause: str = "other") -> None:
         super().__init__(code, message)
         self.code = code
+        self.cause = cause
 
     def __str__(self) -> str:
         return str(self.args[1])

@@ -2,7 +2,6 @@
 
 import atexit
 import os
-import secrets
 import weakref
 from collections.abc import Iterable, Iterator, Sized
 from types import TracebackType
@@ -16,8 +15,13 @@ from torch.utils.data import Sampler
 from moshpit import Error
 from moshpit._base import log
 from moshpit._base.arguments import positive_number, whole_number
-from moshpit._data.batches import BatchWatch, PeerSampler, repeated, reseed
+from moshpit._data.batches import BatchWatch, repeated
+from moshpit._data.feed import Feed
 from moshpit._integrations.accelerate import prepared_of
+from moshpit._integrations.loaders import adopt
+from moshpit._base.patches import Patches
+from moshpit._run.claims import take_over
+from moshpit._run.loop_state import LoopState
 from moshpit._run.membership import Membership
 from moshpit._run.settings import RunArgument, RunSettings
 from moshpit._run.termination import Termination
@@ -25,10 +29,10 @@ from moshpit._state.optimizer_list import OneOrMore, Optimizers, as_one
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
 from moshpit._step.stepped_model import RankedModel, SteppedModel, SteppedOptions
+from moshpit._step.weight_probe import WeightProbe
 
 T = TypeVar("T")
 
-_SEEDS = 2**30  # with the rank added, still a seed that NumPy takes
 _ACCUMULATION_SEEN_AFTER = 8  # steps in a row; GradScaler skips fewer
 
 
@@ -37,8 +41,9 @@ class _Status(NamedTuple):
 
     steps_done: int = 0
     is_complete: bool = False
-    is_stopping: bool = False
+    signal: int = 0  # that stops this machine
     metrics: Optional[dict[str, float]] = None
+    bulletins: Optional[dict[str, bytes]] = None
 
 
 def _not_compiled(function: T) -> T:
@@ -65,7 +70,8 @@ class Optimizer(Optimizers):
     fully_shard(). All ranks together are one peer.
 
     On SIGTERM it saves a checkpoint if the run has a folder, leaves the run, and calls the handler
-    that was installed before it. Without one it raises SystemExit(143).
+    that was installed before it. Without one it raises SystemExit(143). SIGHUP and Ctrl+C save too.
+    A resumed run takes the new steps and options, and goes on with the data where it was.
 
     Args:
         model: The module to train.
@@ -83,7 +89,7 @@ class Optimizer(Optimizers):
         scheduler: A scheduler of the inner optimizer, or a function that takes the inner optimizer
             and returns one; or a list. See follow().
         max_grad_norm: Clips the gradient that the step takes: in collective mode, the mean.
-        checkpoint_every: Seconds between two checkpoints in the folder.
+        checkpoint_every: Seconds between two checkpoints. By default 60, or more for a large model.
         page: A port or "HOST:PORT" for the live page, /metrics and /healthz: Peer.serve_page().
         timeout: Seconds without progress after which the download of the model is given up.
         average_moments, also_average: As for TorchModel.
@@ -98,35 +104,46 @@ class Optimizer(Optimizers):
 
     def __init__(self, model: Module, optimizer: OneOrMore, *, steps: int, batch_size: float,
                  run: RunArgument = None, scheduler: Any = None,
-                 max_grad_norm: Optional[float] = None, checkpoint_every: float = 60.0,
+                 max_grad_norm: Optional[float] = None, checkpoint_every: Optional[float] = None,
                  timeout: float = 30.0, average_moments: bool = True,
                  also_average: Iterable[str] = (), checkpoints: RunArgument = None,
                  page: Union[int, str, None] = None, **options: Any) -> None:
         if not isinstance(model, Module):
             raise Error("invalid_argument", "The first argument must be the model, and the second "
                                             "its optimizer: Optimizer(model, AdamW(...), ...).")
+        if isinstance(optimizer, Optimizer):
+            optimizer = optimizer._given
         self._prepared = prepared_of(optimizer)
         super().__init__(self._prepared.inner if self._prepared else optimizer)
+        self._given: OneOrMore = self._prepared.wrapper if self._prepared else self.members
         self.inner = as_one(self.members)
         settings = RunSettings(run, steps, options, checkpoints, page)
         self.steps = settings.steps
         self.batch_size = positive_number("batch_size", batch_size)
         self._next_batch_size: Optional[float] = None
-        self._schedule = Schedule()
-        if scheduler is not None:
-            self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
-        self._ranks = Ranks()
-        stepping = SteppedOptions(self._schedule, max_grad_norm, average_moments, also_average)
-        self._model = (RankedModel(_unwrapped(model), self.inner, stepping, self._ranks)
-                       if self._ranks.is_distributed else
-                       SteppedModel(_unwrapped(model), self.inner, stepping))
-        self._membership = Membership(settings, self._model, self._ranks,
-                                      positive_number("checkpoint_every", checkpoint_every))
+        if checkpoint_every is not None:
+            positive_number("checkpoint_every", checkpoint_every)
         self._status = _Status()
-        self._is_busy = self._is_closed = self._has_warned_of_end = False
-        self._watch = BatchWatch(model)
-        self._hooks: list[Any] = []
-        self._start(timeout)
+        self._is_busy = self._has_warned_of_end = False
+        self._is_closed = True
+        take_over(self, [model, *self.members], settings)
+        self._patches = Patches()
+        weakref.finalize(self, self._patches.close)
+        self._schedule, self._ranks, self._probe = Schedule(self._patches), Ranks(), WeightProbe()
+        self._feed = Feed(self._ranks)
+        self._loop = LoopState(self.inner, self._schedule, self._feed, self._ranks)
+        stepping = SteppedOptions(self._schedule, max_grad_norm, average_moments, also_average,
+                                  self._loop.encode)
+        try:
+            if scheduler is not None:
+                self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
+            self._wrap(model, stepping)
+            self._membership = Membership(settings, self._model, self._ranks, checkpoint_every)
+            self._start(timeout)
+        except BaseException:
+            self._close(no_save_because="it has failed to start")
+            self._patches.close()
+            raise
 
     @property
     def invite(self) -> str:
@@ -160,20 +177,37 @@ class Optimizer(Optimizers):
         kept = self._status.metrics
         return dict(kept) if kept else self._membership.metrics()
 
-    def sampler(self, data: Sized) -> Sampler[int]:
-        """Returns a shuffling sampler whose order differs between peers, split among the ranks."""
-        return PeerSampler(data, self._machine_seed, self._ranks.index, self._ranks.count)
+    def sampler(self, data: Sized, *, shared: bool = True) -> Sampler[int]:
+        """Returns a shuffling sampler that is split among the ranks, and goes on after a resume.
+
+        Peers with the same data share out each pass over it. They compare three examples to find
+        that out: pass shared=False if those are alike although each peer has its own data.
+        """
+        return self._feed.sampler(data, shared)
+
+    def remember(self, name: str, stateful: Any) -> None:
+        """Saves the object's state_dict() in each checkpoint. In a resumed run, loads it now.
+
+        Use it for a ReduceLROnPlateau or a GradScaler.
+        """
+        self._loop.remember(name, stateful)
 
     def batches(self, loader: Iterable[T]) -> Iterator[T]:
-        """Yields the loader's batches, epoch after epoch, until the run is over."""
-        if self._prepared:  # then the loader is older than this object, and cannot use sampler()
-            reseed(loader, self._machine_seed)
+        """Yields the loader's batches, epoch after epoch, until the run is over.
+
+        A resumed run goes on where it was. Peers that read the same stream get different batches.
+        """
+        # A prepared loader is older than this object, and cannot use sampler().
+        is_prepared = self._prepared and hasattr(loader, "sampler") and not self.finished
+        readers = adopt(loader, self._feed, self._patches) if is_prepared else []
+        reader = readers[0] if readers else self._feed.reader(loader)
         size = getattr(loader, "batch_size", None)
         first_step = self._schedule.own_steps
-        batches = repeated(loader, lambda: self._termination.is_requested)
+        batches = repeated(loader if readers else reader, lambda: self._termination.is_requested)
         drawn = 0
         while not self.finished:
             batch = next(batches)
+            reader.use_batch()
             self._watch.saw(batch)
             yield batch
             drawn += 1
@@ -206,7 +240,7 @@ class Optimizer(Optimizers):
             self._watch.saw_loss(loss)
         if batch_size is not None:
             self._next_batch_size = positive_number("batch_size", batch_size)
-        if self._prepared:
+        if self._prepared and not self._is_closed:
             self._prepared.wrapper.step()  # which calls _step() when the gradients are complete
         else:
             self._step(result)
@@ -242,96 +276,138 @@ class Optimizer(Optimizers):
             return
         self._close(together=kind is None)
         if self._termination.is_requested:  # which may have killed the DataLoader's processes
-            self._termination.pass_on()
+            self._termination.pass_on(self._termination.number)
 
     def __getstate__(self) -> dict[str, Any]:
         raise TypeError("A moshpit.Optimizer cannot be copied or pickled: save its state_dict().")
+
+    def _wrap(self, model: Module, stepping: SteppedOptions) -> None:
+        self._model = (RankedModel(_unwrapped(model), self.inner, stepping, self._ranks)
+                       if self._ranks.is_distributed else
+                       SteppedModel(_unwrapped(model), self.inner, stepping))
+        self._frozen = self._model._frozen_parameters()
+        self._watch = BatchWatch(model)
+        self._patches.callback(self._watch.close)
 
     def _start(self, timeout: float) -> None:
         log.show_progress()
         self._process = os.getpid()
         me = weakref.ref(self)  # an optimizer that the script has dropped leaves the run
         self._termination = Termination(_calling(me, Optimizer._interrupt),
-                                        _calling(me, Optimizer._stop_outside_a_step))
+                                        _calling(me, Optimizer._stop_outside_a_step),
+                                        self._ranks.count > 1)
         weakref.finalize(self, self._termination.close)
-        self._machine_seed, self._first_invite = 0, ""
-        self._together(lambda: self._membership.start(timeout))
-        if not self._is_closed:
-            self._machine_seed, self._first_invite = self._ranks.run(
-                lambda: (secrets.randbelow(_SEEDS), self.invite), self._model)
-        self.seed = self._machine_seed + self._ranks.index
+        self._is_closed, self._first_invite, self.seed = False, "", self._ranks.index
+        self._together(lambda: self._join(timeout))
+        if self._is_closed:
+            return
+        self._feed.terms, self._first_invite, saved, is_own = self._ranks.run(
+            lambda: (self._feed.terms, self.invite, self._membership.saved_loop,
+                     self._membership.owns_checkpoint()), self._model)
+        if saved and self._ranks.index > 0:
+            self._loop.resume(saved, is_own)
+        if not saved and self._feed.terms.started_the_run:
+            self._model.warm_up.cancel()  # a checkpoint of release 0.2.0 goes on as it did there
+        self.seed += self._feed.terms.machine_seed
         if self._prepared:
-            self._prepared.redirect(self._step)
-        if not self._is_closed and hasattr(self.inner, "register_step_pre_hook"):  # PyTorch 2
-            self._hooks = [one.register_step_pre_hook(_calling(me, Optimizer._refuse_inner_step))
-                           for one in self.members]
+            self._prepared.redirect(self._step, self._patches)
+        for one in self.members if hasattr(self.inner, "register_step_pre_hook") else ():
+            hook = one.register_step_pre_hook(_calling(me, Optimizer._refuse_inner_step))
+            self._patches.callback(hook.remove)
         atexit.register(_calling(me, Optimizer._close))
 
+    def _join(self, timeout: float) -> None:
+        self._membership.start(timeout)
+        self._feed.terms = self._membership.feed_terms(self.batch_size * self._ranks.count)
+        self._feed.board.connect(self._membership.peer)
+        if self._membership.saved_loop:
+            self._loop.resume(self._membership.saved_loop, self._membership.owns_checkpoint())
+
     def _step(self, returned_loss: object = None) -> None:
+        self._schedule.own_steps += 1
         if self.finished:
             self._warn_of_end()
             return
         self._watch.end_step(returned_loss)
-        if self._schedule.own_steps == 0:
+        if self._schedule.own_steps == 1:
             self._check_first_step()
-        self._schedule.own_steps += 1
+        self._check_still_frozen()
         own, self._next_batch_size = self._next_batch_size or self.batch_size, None
-        samples, signals = self._ranks.sum(own, self._termination.is_requested)
-        self._together(lambda: self._membership.step(samples, self._watch), signals > 0)
+        termination = self._termination
+        samples, signals = self._ranks.sum(own, termination.is_requested)
+        with termination.holding_ctrl_c():
+            self._feed.step_ended(samples)
+            self._loop.rates.step_begins()
+            self._probe.step_begins()
+            compares = not self._feed.splits_a_stream()
+            self._together(lambda: self._membership.step(samples, self._watch, compares),
+                           max(self._ranks.gather(termination.number)) if signals else 0)
 
-    def _together(self, work: Callable[[], None], must_stop: bool = False) -> None:
+    def _together(self, work: Callable[[], None], signal: int = 0) -> None:
         """Rank 0 does the work with the help of the others, and then all learn how the run stands.
 
         A failure leaves the model in an unknown state, so this machine leaves without saving it.
         """
         self._is_busy = True
         try:
-            self._status = self._ranks.run(lambda: self._lead(work, must_stop), self._model)
+            with self._termination.holding_ctrl_c():
+                self._status = self._ranks.run(lambda: self._lead(work, signal), self._model)
+            if self._schedule.own_steps:
+                self._probe.step_ended(self._model._wrapped.parameters())
         except BaseException:
-            self._close(save=False)
+            self._close(no_save_because="a step or a rank has failed")
             raise
         finally:
             self._is_busy = False
+        if self._status.bulletins is not None:
+            self._feed.board.bulletins = self._status.bulletins
         self._schedule.advance_to(self.steps_done)
-        if self._status.is_stopping:
+        self._schedule.is_over = self.finished
+        if self.finished:
+            self._watch.close()
+        if self._status.signal:
             self._close(together=True)
-            self._termination.pass_on()
+            self._termination.pass_on(self._status.signal)
 
-    def _lead(self, work: Callable[[], None], must_stop: bool) -> _Status:
+    def _lead(self, work: Callable[[], None], signal: int) -> _Status:
         membership = self._membership
         try:
             work()
-            if not (must_stop or self._termination.is_requested):
+            if not (signal or self._termination.is_requested):
                 membership.finish_if_due()
         except Error:
-            if not self._termination.is_requested:  # otherwise the signal has cut a wait short
+            is_cut_short = self._termination.is_requested and not membership.is_complete
+            if not is_cut_short:
                 raise
-        is_stopping = must_stop or self._termination.is_requested
+        signal = signal or self._termination.number
         if not hasattr(membership, "trainer"):
-            return _Status(is_stopping=True)
+            return _Status(signal=signal)
         # In auto mode the run can end in the background. One more step() makes the final averages.
-        most = self.steps if membership.is_complete or is_stopping else self.steps - 1
-        return _Status(min(membership.steps_done(), most), membership.is_complete, is_stopping,
-                       membership.metrics() if self._ranks.count > 1 else None)
+        most = self.steps if membership.is_complete or signal else self.steps - 1
+        status = _Status(min(membership.steps_done(), most), membership.is_complete, signal)
+        if self._ranks.count == 1:
+            return status
+        return status._replace(metrics=membership.metrics(), bulletins=self._feed.board.fetch())
 
-    def _close(self, together: bool = False, save: bool = True) -> None:
+    def _close(self, together: bool = False, no_save_because: str = "") -> None:
         """Without the other ranks, rank 0 can save only a model that is not sharded."""
         if self._is_closed or os.getpid() != self._process:
             return
-        is_stopped = self._termination.is_requested or self._status.is_stopping
-        if save and not self.finished and not is_stopped and self._ranks.index == 0:
+        is_stopped = self._termination.is_requested or self._status.signal
+        if not (no_save_because or self.finished or is_stopped) and self._ranks.index == 0:
             log.logger.warning("Training ended at step %d of %d, so this model is not the run's "
                                "final one.", self.steps_done, self.steps)
         self._is_closed = self._is_busy = True
         try:
             if not together and self._ranks.count > 1:
                 self._ranks.disband()
-                save = save and self._model.is_whole
-            self._ranks.run(lambda: self._membership.leave(save), self._model)
+                if not self._model.is_whole:
+                    no_save_because = "the other ranks have stopped"
+            if not no_save_because and self._probe.is_swapped():
+                no_save_because = "the script has put other weights into the model"
+            self._ranks.run(lambda: self._membership.leave(no_save_because), self._model)
         finally:
-            for hook in self._hooks:
-                hook.remove()
-            self._watch.close()
+            self._patches.close()
             self._termination.close()
 
     def _interrupt(self) -> None:
@@ -340,13 +416,31 @@ class Optimizer(Optimizers):
 
     def _stop_outside_a_step(self) -> None:
         if self._membership.is_starting:
-            raise Error("cancelled", "The process got SIGTERM before it had joined the run.")
-        if not self._is_busy and (self._model.is_whole or self.finished):
+            raise Error("cancelled", "The process was stopped before it had joined the run.")
+        termination = self._termination
+        can_save = self._model.is_whole and termination.is_overdue()
+        if self._is_busy or not (can_save or self.finished):
+            return
+        # On its way out, the script may put the trained weights back. They are saved then.
+        if not (self._probe.is_swapped() and termination.ends_the_script()):
             self._close()
-            self._termination.pass_on()
+        termination.pass_on(termination.number)
+
+    def _check_still_frozen(self) -> None:
+        thawed = {name: one for name, one in self._frozen.items() if one.requires_grad}
+        if not thawed:
+            return
+        with Patches() as patches:
+            for parameter in thawed.values():
+                patches.callback(parameter.requires_grad_(False).requires_grad_, True)
+            self._close(together=True)
+        raise Error("invalid_argument", f"{min(thawed)} was frozen when the Optimizer was created, "
+                                        "so the peers cannot average it. Make it trainable before "
+                                        "that, and freeze it in the loop. A run with a folder then "
+                                        "resumes at this step.")
 
     def _refuse_inner_step(self) -> None:
-        if not self._is_busy:
+        if not (self._is_busy or self.finished):
             raise Error("invalid_argument", "The loop steps the inner optimizer, so the run would "
                                             "never advance: call step() of the moshpit.Optimizer.")
 

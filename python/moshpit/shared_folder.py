@@ -6,15 +6,19 @@ import math
 import os
 import threading
 import time
-from typing import Any, Dict, NamedTuple, Optional, Set, Tuple, Union
+from typing import Any, Callable, Dict, NamedTuple, Optional, Set, Tuple, Union
 
 from moshpit import Error
+from moshpit._base.waiting import interruptibly
 from moshpit._folder import files
-from moshpit._folder.checkpoints import Checkpoints, name_of
+from moshpit._folder.checkpoints import Checkpoints, Taken, name_of
 from moshpit._folder.peers import MISSED_HEARTBEATS, Heartbeat, Presence, Registry, have_all_left
-from moshpit._moshpit import Checkpoint, Peer, RunPlan, Trainer, _typed_path
+from moshpit._moshpit import (
+    Checkpoint, Peer, RunPlan, Trainer, _Course, _decide, _fit_checkpoint, _typed_path)
 
 _log = logging.getLogger("moshpit")
+
+_Decide = Callable[[Optional[Checkpoint]], Tuple[_Course, Optional[Checkpoint]]]
 
 _LAST_CALL = 2.0  # seconds for an answer from a run whose peers have all recorded their exit
 
@@ -34,7 +38,7 @@ class SharedFolder:
     To stop early, as on SIGTERM, call folder.leave(trainer). The logger "moshpit" reports waits,
     joins and checkpoints at INFO.
 
-    A folder keeps its first plan, so use a new folder for a new run. Only the user can read the
+    A folder keeps its plan unless take_part() is told to change it. Only the user can read the
     invite in it, and the folder's group if that may write to the folder. If a machine loses access
     to the folder for so long that the others restart the run without it, its peer leaves and
     finish() raises Error: restart the script.
@@ -58,12 +62,21 @@ class SharedFolder:
         self._seen: Dict[int, int] = {}  # checkpoints, and when each was written
         self._seen_again = 0  # so many times without a change
 
-    def take_part(self, plan: RunPlan, **options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
+    def take_part(self, plan: RunPlan, *, changes_plan: bool = False,
+                  **options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
         """Joins the folder's run, resumes it if all its peers are gone, or starts it.
 
         Returns the peer, and the checkpoint (or None) to pass to Trainer. The options are those of
-        Peer.start_run(). By default the peer listens on a free port of all interfaces.
+        Peer.start_run(). By default the peer listens on a free port of all interfaces. With
+        changes_plan=True, a resumed run takes the steps and the options of `plan`.
         """
+        def decide(last: Optional[Checkpoint]) -> Tuple[_Course, Optional[Checkpoint]]:
+            return _decide(last.plan if last and not changes_plan else plan, 0, None, last), last
+
+        return self._enter(decide, 0, options)
+
+    def _enter(self, decide: _Decide, steps: int,
+               options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
         if not {"listen", "advertise", "outbound_only"} & options.keys():
             options["listen"] = "0.0.0.0:0"
         earlier = self._peer()
@@ -73,10 +86,10 @@ class SharedFolder:
         failures = 0
         while True:
             try:
-                peer = search.look()
+                peer = search.look(self._checkpoints.has_final())
                 if peer is not None:
-                    return self._join(peer)
-                begun = self._begin(plan, search, options) if search.is_over else None
+                    return self._join(peer, steps)
+                begun = self._begin(decide, steps, search, options) if search.is_over else None
                 if begun:
                     return begun
                 failures = 0
@@ -113,16 +126,24 @@ class SharedFolder:
         of the process also records the exit, but saves nothing. The peer may have left already, and
         a second call does nothing. A failed save is a warning.
         """
+        run = self._presence.run if self._presence else ""
+        self._leave((lambda: self._checkpoints.save(trainer, run, wait=True))
+                    if trainer and trainer.has_state() else None)
+
+    def _leave(self, save: Optional[Callable[[], None]]) -> None:
         presence, self._presence = self._presence, None
         if presence is None:
             return
         try:
             presence.leave_run()  # first, so that the other peers do not wait during the save
-            if trainer and trainer.has_state():
+            if save:
                 presence.record_leaving()
-                self._checkpoints.save(trainer, presence.run, wait=True)
+                save()
         finally:
             presence.record_exit()
+
+    def _writer(self, run: str) -> Callable[[Taken], None]:
+        return lambda taken: self._checkpoints.write(taken, run)
 
     def _peer(self) -> Optional[Peer]:
         return self._presence.peer() if self._presence else None
@@ -147,31 +168,39 @@ class SharedFolder:
             raise Error("io", f"Cannot use the shared folder {self.folder} ({error}), so this "
                               f"machine neither joins nor starts a run. {fix}") from error
 
-    def _join(self, peer: Peer) -> Tuple[Peer, Optional[Checkpoint]]:
+    def _join(self, peer: Peer, steps: int) -> Tuple[Peer, Optional[Checkpoint]]:
         self._presence = Presence(self._registry, peer, self._refresh)
         _log.info("Joined the run in %s.", self.folder)
         last = self._checkpoints.load_to_join()  # the others may go before they send the state
-        return peer, last if last is not None and last.step <= peer.snapshot().step else None
+        with contextlib.suppress(Error):
+            if last and last.plan.layout == peer.plan.layout:
+                _fit_checkpoint(last, peer, steps, None)
+                return peer, last
+        return peer, None
 
-    def _begin(self, plan: RunPlan, search: "_Search",
+    def _begin(self, decide: _Decide, steps: int, search: "_Search",
                options: Any) -> Optional[Tuple[Peer, Optional[Checkpoint]]]:
         """Returns None if another machine turns out to be there."""
         with self._checkpoints.locked(wait=True):  # a machine that has left may still be saving
             if search.has_news():
                 return None
-            last = self._checkpoints.load_to_resume()
-            peer = Peer.start_run(last.plan if last else plan,
-                                  steps_begun=last.step if last else 0, **options)
+            course, last = decide(self._checkpoints.load_to_resume())
+            peer = Peer.start_run(course.plan, course.step, **options)
+            file = self.folder / name_of(last.step if last else 0)
             with contextlib.ExitStack() as undo:
                 undo.callback(peer.leave)
+                if last:
+                    self._checkpoints.fit(last, peer, steps)
                 if search.has_news() or not self._registry.claim(search.runs + 1, peer.run):
                     return None
                 undo.pop_all()
             self._presence = Presence(self._registry, peer, self._refresh)
+        if course.has_changes:
+            _log.warning("%s", course.reason)
         if last is None:
             _log.info("Started a new run in %s.", self.folder)
         else:
-            _log.info("Resumed the run from %s.", self.folder / name_of(last.step))
+            _log.info("Resumed the run from %s.", file)
         return peer, last
 
 
@@ -201,10 +230,11 @@ class _Search:
         self._began = time.monotonic()
         self._has_logged = False
 
-    def look(self) -> Optional[Peer]:
+    def look(self, has_ended: bool) -> Optional[Peer]:
         """Returns a peer if it could join. Otherwise it updates `is_over`."""
         began = time.monotonic()
         view = self._read()
+        view = view._replace(all_left=view.all_left or has_ended)
         if self._is_news(view):
             self._quiet = 0.0
         self._seen |= view.heartbeats
@@ -253,7 +283,7 @@ class _Search:
         if not self._has_logged:
             _log.info("Connecting to the run in %s.", self._registry.folder.parent)
         try:
-            return Peer.join_run(invite, **self._options)
+            return interruptibly(lambda: Peer.join_run(invite, **self._options))
         except Error as error:
             # The last one is that of a machine that finds its own address there.
             if error.code not in ("unreachable", "refused", "invalid_argument"):

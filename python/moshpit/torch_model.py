@@ -339,8 +339,7 @@ class TorchModel(TrainedModel):
         kept = layout.OPTIMIZER if mode in ("outer", "auto") else None
         local = [one for one in entries if one.kind == kept]
         entries = [one for one in entries if one.kind != kept]
-        if mode == "auto":  # a peer with another order may load them from a checkpoint
-            local.sort(key=lambda one: one.name)
+        local.sort(key=lambda one: one.name)  # a peer with another order may load the checkpoint
         entries += survey_buffers(self.module, self._also_averaged)
         if text:
             ours, entries = entries, layout.parse(text)

@@ -26,6 +26,8 @@ LOCAL = {"listen": "127.0.0.1:0", "period": 5}
 COLLECTIVE = {"listen": "127.0.0.1:0", "mode": "collective", "target_batch": 2 * BATCH}
 POINTS = torch.randn(4 * BATCH, 4, generator=torch.Generator().manual_seed(0))
 
+as_joiners = mock.patch.object(moshpit.Peer, "started_the_run", False)
+
 logging.getLogger("lightning.pytorch").setLevel(logging.ERROR)
 
 
@@ -62,6 +64,7 @@ class Transformers(OptimizerRuns):
     def test_a_collective_run_equals_the_large_batch(self):
         self.assert_close(self.train(COLLECTIVE)[0], self.train(None, BATCH)[0], 1e-5)
 
+    @as_joiners
     def test_machines_with_one_seed_shuffle_differently(self):
         first, second = (self.train(LOCAL, order="random")[1] for _ in range(2))
         self.assertNotEqual(first[:3], second[:3])
@@ -104,6 +107,7 @@ class Lightning(OptimizerRuns):
     def test_a_collective_run_equals_the_large_batch(self):
         self.assert_close(weights(self.fit(COLLECTIVE)), weights(self.fit(None, BATCH)))
 
+    @as_joiners
     def test_machines_with_one_seed_shuffle_differently(self):
         first, second = (self.fit(LOCAL, shuffle=True, num_workers=1).batches for _ in range(2))
         self.assertNotEqual(first[:4], second[:4])
@@ -156,6 +160,7 @@ class Accelerate(OptimizerRuns):
         run.step()
         self.assertEqual(scheduler.get_last_lr(), [1 / 8])
 
+    @as_joiners
     def test_machines_with_one_seed_shuffle_differently(self):
         self.assertFalse(torch.equal(*(self.train(LOCAL, shuffle=True) for _ in range(2))))
 

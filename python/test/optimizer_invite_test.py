@@ -4,6 +4,7 @@ import base64
 import hashlib
 import json
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -91,8 +92,11 @@ class PremadeInvite(OptimizerRuns):
             process = self.fork(train_alone, folder, steps)
             saved[folder] = process.result()
             process.exit_code()  # frees the meeting point's port
+        other = {"run": new_invite(), "steps": 100, "listen": ""}
+        copy = shutil.copytree(older, self.folder() / "copy")
+        self.assertEqual(self.wrap(small_model(), checkpoints=copy, **other).steps_done, 4)
         with self.assertRaisesRegex(moshpit.Error, "another invite"):
-            self.wrap(small_model(), steps=100, checkpoints=newer, run=new_invite(), listen="")
+            self.wrap(small_model(), checkpoints=newer, **other)
         options = {"run": invite, "steps": 100, "listen": ""}
 
         def stay(folder):
@@ -185,20 +189,20 @@ class PremadeInvite(OptimizerRuns):
             self.assertEqual(moshpit.load_state_dict("~/copy").keys(), model.state_dict().keys())
             self.assertEqual({path.name for path in home.iterdir()}, {"invite", "own", "copy"})
             (home / "invite").write_text(pasted[:-12])
-            with self.assertRaisesRegex(moshpit.Error, "~/invite: The invite is incomplete"):
+            with self.assertRaisesRegex(moshpit.Error, "/invite: The invite is incomplete"):
                 self.wrap(small_model())
 
-    def test_a_folder_belongs_to_one_peer_and_one_plan(self):
+    def test_a_folder_belongs_to_one_peer_and_one_mode(self):
         folder = self.folder()
         model = small_model()
         optimizer = self.wrap(model, checkpoints=folder)
-        with self.assertRaisesRegex(moshpit.Error, "its own folder"):
-            self.wrap(small_model(), checkpoints=folder)
+        with self.assertRaisesRegex(AssertionError, "its own folder"):
+            self.fork(lambda: wrap(small_model(), checkpoints=folder).steps).result()
         for index in range(5):
             step(model, optimizer, batch_of(index))
         optimizer.close()
-        with self.assertRaisesRegex(moshpit.Error, f"period is 4 and not 2.*{folder}"):
-            self.wrap(small_model(), checkpoints=folder, period=2)
+        with self.assertRaisesRegex(moshpit.Error, f"moshpit-sgd and not outer.*{folder}"):
+            self.wrap(small_model(), checkpoints=folder, mode="outer")
         self.assertEqual(self.wrap(small_model(), checkpoints=folder).steps_done, 5)
         with self.assertRaisesRegex(moshpit.Error, "leave out `checkpoints`"):
             self.wrap(small_model(), run=self.folder(), checkpoints=folder)

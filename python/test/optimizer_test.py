@@ -208,10 +208,11 @@ class Alone(OptimizerRuns):
             self.assertEqual(optimizer.metrics()["loss"], 2.5)
 
     def test_the_sampler_shuffles_by_peer_and_epoch(self):
-        first, second = (self.wrap(small_model()) for _ in range(2))
+        first = self.wrap(small_model())
+        second = self.wrap(small_model(), run=first.invite)
         self.assertNotEqual(first.seed, second.seed)
         sampler = first.sampler(range(100))
-        orders = [list(sampler), list(sampler), list(second.sampler(range(100)))]
+        orders = [list(sampler), list(sampler), list(second.sampler(range(100), shared=False))]
         self.assertEqual(len(set(map(tuple, orders))), 3)
         self.assertEqual([sorted(order) for order in orders], [list(range(100))] * 3)
 
@@ -325,15 +326,17 @@ class Together(OptimizerRuns):
                 self.assertFalse(torch.equal(weights(second), weights(small_model())))
 
     def test_a_peer_that_missed_the_end_takes_the_model_from_the_folder(self):
-        def too_late(folder, trainer):
-            finish(folder, trainer)
+        def too_late(trainer):
+            finish(trainer)
+            optimizer._membership._saver.save_last(trainer, optimizer.steps, is_final=True)
             final.append(weights(model))
             torch.nn.init.zeros_(model[0].weight)
             raise moshpit.Error("unreachable", "The run ended without this peer")
 
-        model, final, finish = small_model(), [], moshpit.SharedFolder.finish
-        with mock.patch.object(moshpit.SharedFolder, "finish", too_late):
-            self.assert_close(train(model, self.wrap(model, run=self.folder())), final[0], 0)
+        model, final, finish = small_model(), [], moshpit.Trainer.finish
+        optimizer = self.wrap(model, run=self.folder())
+        with mock.patch.object(moshpit.Trainer, "finish", too_late):
+            self.assert_close(train(model, optimizer), final[0], 0)
 
     def test_waiting_and_a_slow_download_are_logged(self):
         def model():

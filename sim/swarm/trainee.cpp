@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "train/auto_checkpoint.hpp"
+#include "train/checkpoint_notes.hpp"
+
 namespace moshpit::sim {
 namespace {
 
@@ -50,7 +53,7 @@ void Trainee::make_training() {
 
 Task<> Trainee::join() {
   if (options_.entrance.empty()) {
-    participant_.found(options_.plan, options_.place);
+    participant_.found(options_.plan, options_.place, saved_step());
     joined_ = true;
     co_return;
   }
@@ -62,14 +65,37 @@ Task<> Trainee::join() {
   joined_ = entered.ok();
 }
 
+Checkpoint Trainee::checkpoint() {
+  const TrainedModel model = study_.trained();
+  const RunPlan& plan = options_.plan;
+  CheckpointSource source =
+      auto_ ? checkpoint_of(auto_->machine(), model, plan) : checkpoint_of(*training_, model, plan);
+  source.head.plan = plan;
+  source.head.step = training_->step_of_state();
+  return collected(source);
+}
+
+// As TrainingPeer::resume(). False if the run has gone on.
+bool Trainee::resume(const Checkpoint& saved) {
+  load_optimizer_state(saved, study_.trained());
+  load_state(saved, *training_);
+  if (participant_.averager().newest_step() > saved.step) return false;
+  training_->continue_period(partial_period_in(saved), local_parameters_in(saved));
+  if (auto_) participant_.note_replica(replica());
+  participant_.offer_state(saved.step, HashedState(training_->state()), training_->work(),
+                           training_->position());
+  return true;
+}
+
 Task<> Trainee::take_up() {
+  if (options_.checkpoint && resume(*options_.checkpoint)) co_return;
   if (is_founding()) {
     participant_.offer_state(0, HashedState(training_->state()));
     if (auto_) participant_.note_replica(replica());
     co_return;
   }
   if (auto_) {
-    RunState own = training_->run_state(0, training_->state_to_offer());
+    RunState own = training_->run_state(saved_step(), training_->state_to_offer());
     const Review review = co_await participant_.catch_up(std::move(own));
     training_->set_outside(review.is_outside);
     if (review.run_state) co_return take_up_from(*review.run_state);

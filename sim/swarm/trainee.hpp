@@ -9,6 +9,7 @@
 
 #include "loop/event.hpp"
 #include "loop/task_group.hpp"
+#include "moshpit/checkpoint.hpp"
 #include "peer/participant.hpp"
 #include "peer/progress_board.hpp"
 #include "sim/swarm/auto_trainee.hpp"
@@ -51,6 +52,7 @@ struct TraineeOptions {
   // Of those that begin together. Whoever has none comes later, and downloads the others' state.
   std::optional<std::uint64_t> place;
   bool begins_with_the_run = false;  // although it has no place, and claims one
+  std::optional<Checkpoint> checkpoint{};
 };
 
 class Trainee {
@@ -64,6 +66,7 @@ class Trainee {
   // Requires: trains().
   const Training& training() const { return *training_; }
   std::vector<float> state() { return training_->state(); }
+  Checkpoint checkpoint();
   // Requires: auto mode.
   const AutoTraining& auto_training() const { return auto_->machine(); }
   Duration waited() const { return auto_->waited(); }
@@ -71,8 +74,10 @@ class Trainee {
 
  private:
   bool is_founding() const { return options_.place || options_.begins_with_the_run; }
+  std::uint64_t saved_step() const { return options_.checkpoint ? options_.checkpoint->step : 0; }
   Task<> live();
   Task<> join();
+  bool resume(const Checkpoint& saved);
   Task<> take_up();
   void take_up_from(const Result<RunState>& state);
   Task<> train();

@@ -40,6 +40,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::relay:
     case Protocol::replica:
     case Protocol::pieces:
+    case Protocol::bulletin:
       break;
   }
   return Unreadable{};
@@ -73,6 +74,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::relay:
     case Protocol::replica:
     case Protocol::pieces:
+    case Protocol::bulletin:
       break;
   }
   return Unreadable{};
@@ -98,6 +100,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::relay:
     case Protocol::replica:
     case Protocol::pieces:
+    case Protocol::bulletin:
       break;
   }
   return Unreadable{};

@@ -69,6 +69,10 @@ class ProbeModel {
   }
 
   void spoil_gradients(float value) { gradients_[canary] = value; }
+  void forget() {
+    std::ranges::fill(parameters_, 0.0F);
+    moment_ = {};
+  }
   void break_optimizer() { is_broken_ = true; }
 
   bool has_optimizer_state() const { return moment_[0] != 0; }

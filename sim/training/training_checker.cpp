@@ -257,7 +257,8 @@ void TrainingChecker::check_delays() {
   for (const TrainingFault& fault : plan_.faults) {
     if (fault.kind == Fault::partition) return;
     const bool is_trouble = fault.kind == Fault::freeze || fault.kind == Fault::kill ||
-                            fault.kind == Fault::late_join || fault.kind == Fault::slow_link;
+                            fault.kind == Fault::late_join || fault.kind == Fault::slow_link ||
+                            fault.kind == Fault::restart;
     if (is_trouble) granted += delay_of_a_trouble;
   }
   for (const auto& [peer, delay] : delays_) {

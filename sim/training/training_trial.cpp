@@ -44,6 +44,10 @@ class Device final : public Study {
 
   ProbeModel::Parameters parameters() const { return model_.parameters(); }
 
+  // Only the checkpoint is left of the model.
+  void save_and_forget();
+
+  std::optional<Checkpoint> checkpoint;
   Trainee* trainee = nullptr;  // null while its process does not run
 
  private:
@@ -56,6 +60,7 @@ class Device final : public Study {
   ProbeModel::Parameters latest_{};
   std::uint64_t batches_ = 0;
   bool had_optimizer_state_ = false;
+  bool resumes_ = false;  // with its next batch or step
   bool had_huge_batch_ = false;
 };
 
@@ -96,9 +101,17 @@ Duration Device::pause() {
   return fault != nullptr ? fault->begins + fault->lasts - trial_.now() : 0s;
 }
 
+void Device::save_and_forget() {
+  checkpoint = trainee->checkpoint();
+  batch_added();
+  model_.forget();
+  resumes_ = true;
+}
+
 // An average divides by the number of peers, so each local step counts for all of them.
 double Device::work() {
   const TrialPlan& plan = trial_.plan;
+  if (std::exchange(resumes_, false)) exchanged();
   const bool is_collective = plan.run.mode == TrainingMode::collective;
   model_.compute_gradients(is_collective ? static_cast<double>(plan.peers * plan.run.period)
                                          : trial_.company_of(index_));
@@ -127,6 +140,7 @@ void Device::exchanged() {
 }
 
 void Device::handed_over(const StepRequest&) {
+  if (std::exchange(resumes_, false)) exchanged();
   trial_.checker.step_began(index_, trial_.now(), latest_, model_.parameters());
 }
 
@@ -199,6 +213,7 @@ void Trial::start(std::size_t peer, bool is_late) {
   for (std::size_t other = 0; peer > 0 && other < (is_late ? plan.peers : 1); ++other) {
     if (other != peer) options.entrance.push_back(world_.host(other).address());
   }
+  options.checkpoint = devices_[peer]->checkpoint;
   options.begins_with_the_run = !is_late;
   Host& host = world_.host(peer);
   devices_[peer]->trainee = &host.start<Trainee>(host, std::move(options), *devices_[peer]);
@@ -219,6 +234,12 @@ void Trial::strike(const TrainingFault& fault) {
   const Time ends = world_.now() + fault.lasts;
   if (fault.kind == Kind::late_join) start(fault.peer, true);
   if (fault.kind == Kind::kill) kill(fault.peer);
+  if (fault.kind == Kind::restart) {
+    devices_[fault.peer]->save_and_forget();
+    kill(fault.peer);
+    host.restart_anew();
+    world_.at(ends, [this, &fault] { start(fault.peer, true); });
+  }
   if (fault.kind == Kind::freeze) {
     host.freeze();
     world_.at(ends, [&host] { host.thaw(); });

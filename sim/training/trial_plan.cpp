@@ -122,6 +122,15 @@ void make_unequal(TrialPlan& plan, Random& random) {
   if (!is_split) plan.faults.push_back({Kind::slow_link, plan.peers - 1, 0s, for_good});
 }
 
+// If all stop, peer 0 returns first, and the others join it.
+void add_restarts(TrialPlan& plan, Random& random) {
+  const Duration begins = between(random, 4s, 15s);
+  for (std::size_t peer = random.chance(0.5) ? 0 : plan.peers - 1; peer < plan.peers; ++peer) {
+    plan.faults.push_back(
+        {Kind::restart, peer, begins, peer == 0 ? 1s : between(random, 1100ms, 4s)});
+  }
+}
+
 TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const TrialChoice& choice) {
   TrialPlan plan;
   plan.peers = choice.peers.value_or(choice.is_auto ? draw_auto_peers(random) : draw_peers(random));
@@ -129,7 +138,8 @@ TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const Tri
   if (choice.is_auto) make_auto(plan, seed);
   const std::size_t last = plan.peers - 1;
   const double family = random.unit();
-  if (family < 0.1) return plan;
+  if (choice.resumes) add_restarts(plan, random);
+  if (choice.resumes || family < 0.1) return plan;
   if (family < 0.15) {
     plan.oversleeper = last;
     plan.others_leave = random.chance(0.5);
@@ -154,7 +164,7 @@ TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const Tri
 TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
   Random random(seed);
   TrialPlan plan = draw_with_equal_machines(random, seed, choice);
-  if (choice.is_auto) make_unequal(plan, random);
+  if (choice.is_auto && !choice.resumes) make_unequal(plan, random);
   return plan;
 }
 
@@ -173,8 +183,8 @@ Duration TrialPlan::calm_from() const {
 }
 
 std::string TrialPlan::text() const {
-  constexpr std::array kinds{"pause",       "freeze",     "late join", "kill",     "partition",
-                             "NaN batches", "huge batch", "broken",    "slow link"};
+  constexpr std::array kinds{"pause",       "freeze",     "late join", "kill",      "partition",
+                             "NaN batches", "huge batch", "broken",    "slow link", "restart"};
   std::string text = fmt::format("{}, {} peers, overlap {}", name_of(run.mode), peers, run.overlap);
   if (run.fragments > 1) text += fmt::format(", {} fragments", run.fragments);
   if (run.codec == Codec::int4) text += ", int4";

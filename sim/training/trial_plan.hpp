@@ -23,6 +23,7 @@ struct TrainingFault {
     huge_batch,   // one batch has a huge, finite gradient
     broken,       // from now on the peer's optimizer makes steps that are far too large
     slow_link,    // the peer's link is 16 times slower than the others'
+    restart,      // the peer saves and stops, and a new process resumes from its checkpoint
   };
   Kind kind = Kind::pause;
   std::size_t peer = 0;
@@ -37,6 +38,7 @@ struct TrialChoice {
   std::optional<std::size_t> peers;  // at least 2
   bool streams = false;              // outer mode with fragments and int4
   bool is_auto = false;
+  bool resumes = false;  // one peer, or all of them, restart
 };
 
 struct TrialPlan {

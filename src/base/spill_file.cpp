@@ -76,6 +76,11 @@ std::optional<Values> SpillFile::write(std::size_t size, const ValueStream& stre
                 size);
 }
 
+Values SpillFile::copy(std::size_t size, const ValueStream& stream) {
+  auto spilled = size >= smallest_state ? write(size, stream) : std::nullopt;
+  return spilled ? *std::move(spilled) : Values(collected(stream, size));
+}
+
 bool SpillFile::holds(const Values& values) {
   return std::get_deleter<FileMapping>(values.memory_) != nullptr;
 }

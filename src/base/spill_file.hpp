@@ -21,6 +21,8 @@ class SpillFile {
   // Nothing if the file cannot be written, or would take more than half of the free space.
   // Requires: the stream has `size` values, and at least one.
   static std::optional<Values> write(std::size_t size, const ValueStream& stream);
+  // In a file if that is worth it and possible, and otherwise in memory.
+  static Values copy(std::size_t size, const ValueStream& stream);
 
   static bool holds(const Values& values);
   // Reading such values maps their pages into the process. This unmaps them again, and does nothing

@@ -4,6 +4,7 @@
 #include <bit>
 #include <charconv>
 #include <fmt/format.h>
+#include <limits>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -105,7 +106,7 @@ Error not_finite() {
 
 Bytes beginning_of(CheckpointHeader content, const HealthRecord& health) {
   content.health = health;
-  const Bytes header = encode(content);
+  const Bytes header = encode_padded(content);
   Bytes out = to_bytes(mark);
   append_little_endian<std::uint64_t>(out, header.size());
   append(out, header);
@@ -227,21 +228,16 @@ Result<std::string> CheckpointFolder::save(const CheckpointSource& source, std::
   }
   if (auto problem = problem_with(checkpoint.plan)) return *std::move(problem);
   if (auto problem = too_much_in(checkpoint)) return *std::move(problem);
-  const CheckpointScan scanned = scan(source);
-  if (!scanned.is_finite) return not_finite();
   if (auto done = files_.make_folder(folder_); !done) return done.error();
   if (auto done = remove_unfinished(); !done) return done.error();
   const auto stored = survey(&checkpoint);
   if (!stored) return stored.error();
-  const Retention retention(*stored, checkpoint.run, scanned.measures);
-  const DivergenceWatch& watch = retention.watch();
   const std::string name = name_for(checkpoint.step);
-  if (retention.overwrites_last_good()) return overwrites_last_good(watch.verdict(), path(name));
   const std::string temporary = path(name + std::string(unfinished));
-  auto written = write(temporary, source, scanned, watch.record());
+  auto [written, retention] = write(temporary, source, *stored);
   const bool disk_failed = !written && written.error().code() == ErrorCode::io;
-  if (disk_failed && make_room(*stored, watch.protected_steps())) {
-    written = write(temporary, source, scanned, watch.record());
+  if (disk_failed && make_room(*stored, retention.watch().protected_steps())) {
+    written = write(temporary, source, *stored).written;
   }
   if (written) written = files_.rename(temporary, path(name));
   if (!written) {
@@ -319,13 +315,45 @@ bool CheckpointFolder::make_room(const std::vector<StoredCheckpoint>& stored,
   return oldest != stored.end() && files_.remove(file_of(oldest->step)).ok();
 }
 
-Result<void> CheckpointFolder::write(const std::string& file, const CheckpointSource& source,
-                                     const CheckpointScan& scanned, const HealthRecord& health) {
+// The header has the digests of the values, so it is written again after them.
+CheckpointFolder::Attempt CheckpointFolder::write(const std::string& file,
+                                                  const CheckpointSource& source,
+                                                  const std::vector<StoredCheckpoint>& stored) {
   auto writer = files_.create(file);
-  if (!writer) return writer.error();
-  if (auto done = (*writer)->write(beginning_of(scanned.header, health)); !done) return done;
-  if (auto done = write_values(source, scanned, **writer); !done) return done;
-  return (*writer)->sync();
+  Result<void> written =
+      writer ? (*writer)->write(beginning_of({source.head, {}, {}}, {})) : writer.error();
+  const CheckpointScan scanned = scan(source, [&](std::span<const float> piece) {
+    if (written) written = (*writer)->write(std::as_bytes(piece));
+  });
+  Retention retention(stored, source.head.run, scanned.measures);
+  const DivergenceWatch& watch = retention.watch();
+  if (retention.overwrites_last_good())
+    written = overwrites_last_good(watch.verdict(), file_of(source.head.step));
+  if (!scanned.is_finite) written = not_finite();
+  if (source.has_failed()) {
+    written = Error(ErrorCode::cancelled,
+                    "The checkpoint was not saved, because the model could not be read. Earlier "
+                    "checkpoints are kept.");
+  }
+  if (written) written = (*writer)->rewrite_start(beginning_of(scanned.header, watch.record()));
+  if (written) written = (*writer)->sync();
+  return {std::move(written), std::move(retention)};
+}
+
+// The newest file goes last, so that after a crash the same one is loaded and converted again.
+Result<void> CheckpointFolder::renumber(const Checkpoint& checkpoint) {
+  const auto saved = save(checkpoint, std::numeric_limits<std::size_t>::max());
+  const auto stored = saved ? survey(nullptr) : saved.error();
+  if (!stored) return stored.error();
+  for (const StoredCheckpoint& one : *stored) {
+    if (one.step <= checkpoint.step) continue;
+    const HealthVerdict newest = stored->back().verdict();
+    const bool is_kept = newest.health != Health::good && newest.last_good_step == one.step;
+    const std::string file = file_of(one.step);
+    auto done = is_kept ? files_.rename(file, path("last-good.checkpoint")) : files_.remove(file);
+    if (!done) return done;
+  }
+  return files_.sync_folder(folder_);
 }
 
 // Never the one that was just written: it may be older than others that are spoilt.
@@ -361,6 +389,7 @@ Result<LoadedCheckpoint> CheckpointFolder::load_newest() {
 Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredCheckpoint>& stored) {
   LoadedCheckpoint loaded;
   std::optional<std::uint64_t> last_good;
+  ErrorCause cause = stored.empty() ? ErrorCause::no_checkpoint : ErrorCause::corrupt_checkpoints;
   for (auto one = stored.rbegin(); one != stored.rend(); ++one) {
     if (last_good && one->step > *last_good) continue;
     const std::string file = file_of(one->step);
@@ -378,11 +407,12 @@ Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredChe
       loaded.file = file;
       return loaded;
     }
+    if (checkpoint.error().code() == ErrorCode::io) cause = ErrorCause::other;
     loaded.skipped.push_back(checkpoint.error().message());
   }
   std::string why = "There is no valid checkpoint in " + folder_ + ".";
   for (const std::string& sentence : loaded.skipped) why += " " + sentence;
-  return Error(ErrorCode::io, why);
+  return Error(ErrorCode::io, why, cause);
 }
 
 std::optional<Divergence> CheckpointFolder::divergence() {

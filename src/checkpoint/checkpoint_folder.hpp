@@ -39,6 +39,9 @@ class CheckpointFolder {
   Result<std::string> save(const Checkpoint& checkpoint, std::size_t keep) {
     return save(source_of(checkpoint), keep);
   }
+  // For a run whose new plan counts fewer steps for the same work. Saves the checkpoint, and then
+  // removes the files of greater steps, which would be taken for newer ones.
+  Result<void> renumber(const Checkpoint& checkpoint);
   Result<LoadedCheckpoint> load_newest();
   // Empty unless the newest checkpoint has diverged.
   std::optional<Divergence> divergence();
@@ -51,8 +54,12 @@ class CheckpointFolder {
   Result<LoadedCheckpoint> load_from(const std::vector<StoredCheckpoint>& stored);
   bool make_room(const std::vector<StoredCheckpoint>& stored,
                  const std::set<std::uint64_t>& spared);
-  Result<void> write(const std::string& file, const CheckpointSource& source,
-                     const CheckpointScan& scanned, const HealthRecord& health);
+  struct Attempt {
+    Result<void> written;
+    Retention retention;
+  };
+  Attempt write(const std::string& file, const CheckpointSource& source,
+                const std::vector<StoredCheckpoint>& stored);
   Result<void> remove_old(const Retention& retention, std::size_t keep);
   std::string file_of(std::uint64_t step) const;
   std::string path(const std::string& name) const { return folder_ + "/" + name; }

@@ -1,19 +1,34 @@
 #include "checkpoint/checkpoint_source.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <cstddef>
 #include <span>
 
-#include "base/hash.hpp"
 #include "base/running_sha256.hpp"
+#include "base/spill_file.hpp"
 #include "codec/finite.hpp"
 
 namespace moshpit {
 namespace {
 
-std::uint64_t extended_checksum(std::uint64_t so_far, std::span<const float> piece) {
-  return std::rotl(so_far, 1) ^ checksum(std::as_bytes(piece));
+constexpr std::size_t values_at_once = std::size_t{1} << 20;
+
+void in_pieces(const ValueStream& stream, const ValueSink& sink) {
+  stream([&](std::span<const float> values) {
+    for (std::size_t at = 0; at < values.size(); at += values_at_once) {
+      sink(values.subspan(at, std::min(values_at_once, values.size() - at)));
+    }
+  });
+}
+
+ValueStream stream_of_copy(Values copy) {
+  return [values = std::move(copy)](const ValueSink& sink) {
+    for (std::size_t at = 0; at < values.size(); at += values_at_once) {
+      const Values piece = values.part(at, std::min(values_at_once, values.size() - at));
+      sink(piece);
+      SpillFile::unmap(piece);
+    }
+  };
 }
 
 }  // namespace
@@ -25,34 +40,44 @@ CheckpointSource source_of(const Checkpoint& checkpoint) {
   for (const Checkpoint::Section& section : checkpoint.sections) {
     source.head.sections.push_back({section.name, {}});
     source.streams.push_back(stream_of(section.values));
+    source.sizes.push_back(section.values.size());
   }
   return source;
 }
 
 Checkpoint collected(const CheckpointSource& source) {
   Checkpoint checkpoint = source.head;
-  const RunPlan& plan = checkpoint.plan;
   for (std::size_t i = 0; i < checkpoint.sections.size(); ++i) {
-    Checkpoint::Section& section = checkpoint.sections[i];
-    const bool is_state = section.name == state_section;
-    section.values = collected(source.streams[i], is_state ? plan.elements : 0);
+    checkpoint.sections[i].values = collected(source.streams[i], source.sizes[i]);
   }
   return checkpoint;
 }
 
-CheckpointScan scan(const CheckpointSource& source) {
+CheckpointSource staged(const CheckpointSource& source) {
+  CheckpointSource copy{source.head, {}, source.sizes};
+  for (std::size_t i = 0; i < source.streams.size(); ++i) {
+    copy.streams.push_back(stream_of_copy(SpillFile::copy(source.sizes[i], source.streams[i])));
+  }
+  copy.has_failed = [failed = source.has_failed()] { return failed; };
+  return copy;
+}
+
+CheckpointScan scan(const CheckpointSource& source, const ValueSink& sink) {
   CheckpointScan found;
   found.header.checkpoint = source.head;
   found.measures = measures_of(source.head, 0);
   const Checkpoint::Section* const state = source.head.find(state_section);
+  std::vector<float> own;  // so that the digest fits the file even if another thread writes
   SizeOfState size(parameters_in(source.head));
   for (std::size_t i = 0; i < source.streams.size(); ++i) {
     RunningSha256 digest;
     std::uint64_t elements = 0;
-    source.streams[i]([&](std::span<const float> piece) {
+    in_pieces(source.streams[i], [&](std::span<const float> values) {
+      own.assign(values.begin(), values.end());
+      const std::span<const float> piece = own;
       digest.add(std::as_bytes(piece));
       elements += piece.size();
-      found.checksum = extended_checksum(found.checksum, piece);
+      sink(piece);
       if (&source.head.sections[i] != state) return;
       found.is_finite = found.is_finite && all_finite(piece);
       size.add(piece);
@@ -61,23 +86,6 @@ CheckpointScan scan(const CheckpointSource& source) {
   }
   if (state != nullptr) found.measures.size = size.value();
   return found;
-}
-
-Result<void> write_values(const CheckpointSource& source, const CheckpointScan& scanned,
-                          FileSystem::Writer& writer) {
-  Result<void> written;
-  std::uint64_t seen = 0;
-  for (const ValueStream& stream : source.streams) {
-    stream([&](std::span<const float> piece) {
-      if (written) written = writer.write(std::as_bytes(piece));
-      seen = extended_checksum(seen, piece);
-    });
-  }
-  if (seen == scanned.checksum && !source.has_failed()) return written;
-  return Error(ErrorCode::cancelled,
-               "The checkpoint was not saved, because the model changed or could not be read "
-               "during the save: do not change it from another thread. Earlier checkpoints are "
-               "kept.");
 }
 
 }  // namespace moshpit

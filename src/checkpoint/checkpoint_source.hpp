@@ -1,6 +1,5 @@
 // CheckpointSource: a checkpoint whose values are streamed, so that saving it needs no copy.
-// A file's header has the digests of its sections, so the streams are read twice: by scan(), and
-// while the file is written. One thread: that of the streams.
+// One thread: that of the streams.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +18,7 @@ namespace moshpit {
 struct CheckpointSource {
   Checkpoint head;                   // its sections have names, and no values
   std::vector<ValueStream> streams;  // one for each section
+  std::vector<std::size_t> sizes;    // likewise
   // Whether a stream has given values that are not the model's.
   std::function<bool()> has_failed = [] { return false; };
 };
@@ -27,19 +27,19 @@ struct CheckpointSource {
 CheckpointSource source_of(const Checkpoint& checkpoint);
 // A whole copy.
 Checkpoint collected(const CheckpointSource& source);
+// A copy that depends on nothing else, and that any thread may read. Large sections lie in
+// temporary files.
+CheckpointSource staged(const CheckpointSource& source);
 
 // What one pass over the streams has found.
 struct CheckpointScan {
   CheckpointHeader header;  // without the health
   Measures measures;
-  bool is_finite = true;       // the section "state"
-  std::uint64_t checksum = 0;  // of all pieces
+  bool is_finite = true;  // the section "state"
 };
 
-CheckpointScan scan(const CheckpointSource& source);
-
-// ErrorCode::cancelled if the values are not those that were scanned, or not the model's.
-Result<void> write_values(const CheckpointSource& source, const CheckpointScan& scanned,
-                          FileSystem::Writer& writer);
+// It also gives all values to `sink`, in pieces that are still in the cache.
+CheckpointScan scan(
+    const CheckpointSource& source, const ValueSink& sink = [](auto) {});
 
 }  // namespace moshpit

@@ -75,11 +75,19 @@ TEST_F(StreamedCheckpoint, IsRefusedIfAPieceIsNotFinite) {
   expect_refused(source, ErrorCode::invalid_argument);
 }
 
-TEST_F(StreamedCheckpoint, IsRefusedIfItChangesDuringTheSave) {
+TEST_F(StreamedCheckpoint, IsReadOnce) {
   CheckpointSource source = in_pieces();
   float reads = 0;
   source.streams[1] = [&](const ValueSink& sink) { sink(std::vector{++reads}); };
-  expect_refused(source, ErrorCode::cancelled);
+  EXPECT_EQ(load_checkpoint(save(source).value()).value().sections[1].values, std::vector{1.0F});
+  EXPECT_EQ(reads, 1);
+}
+
+TEST_F(StreamedCheckpoint, KeepsItsValuesOnceItIsStaged) {
+  const Checkpoint before = checkpoint();
+  const CheckpointSource copy = staged(in_pieces());
+  checkpoint().sections[0].values[0] = 5;
+  EXPECT_EQ(load_checkpoint(save(copy).value()).value(), before);
 }
 
 TEST_F(StreamedCheckpoint, IsRefusedIfTheModelCouldNotBeRead) {

@@ -110,6 +110,11 @@ class Disk final : public FileSystem {
       append(disk_.contents_[number_], done ? bytes : bytes.first(bytes.size() / 2));
       return done ? Result<void>() : problem();
     }
+    Result<void> rewrite_start(ByteView bytes) override {
+      if (auto done = disk_.go_on(); !done) return done.error();
+      std::ranges::copy(bytes, disk_.contents_[number_].begin());
+      return {};
+    }
     Result<void> sync() override {
       if (auto done = disk_.go_on(); !done) return done.error();
       disk_.durable_contents_.resize(disk_.contents_.size());

@@ -22,6 +22,8 @@ class FileSystem {
    public:
     virtual ~Writer() = default;  // closes
     virtual Result<void> write(ByteView bytes) = 0;
+    // Replaces the first bytes. Only sync() may follow.
+    virtual Result<void> rewrite_start(ByteView bytes) = 0;
     // Returns when what was written is on the disk.
     virtual Result<void> sync() = 0;
   };

@@ -52,7 +52,13 @@ class SystemWriter final : public FileSystem::Writer {
       if (written < 0) return failed("Writing", name_, errno);
       bytes = bytes.subspan(static_cast<std::size_t>(written));
     }
+    // The disk works while the next piece is hashed. sync() reports any failure.
+    ::sync_file_range(file_.number(), 0, 0, SYNC_FILE_RANGE_WRITE);
     return {};
+  }
+  Result<void> rewrite_start(ByteView bytes) override {
+    if (::lseek(file_.number(), 0, SEEK_SET) < 0) return failed("Writing", name_, errno);
+    return write(bytes);
   }
   Result<void> sync() override {
     const int done = again_if_interrupted([&] { return ::fsync(file_.number()); });

@@ -47,7 +47,7 @@ class WeightReader {
 
   Result<Weights> read() {
     for (const LayoutLine* line : lines_of({"dtype"})) own_types_[line->name] = &type_of(*line);
-    read_parameters();
+    read_local_work();
     for (const LayoutLine* line : lines_of({"averaged"})) read_averaged(*line);
     if (layout_.is_from_python) {
       read_python_buffers();
@@ -135,7 +135,7 @@ class WeightReader {
     weights_.tensors.push_back(std::move(tensor));
   }
 
-  void read_parameters() {
+  void read_local_work() {
     const std::size_t before = state_.size();
     for (const LayoutLine* line : lines_of({"parameter"})) {
       add(take_from_state(*line), type_of(*line));

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "loop/mailbox.hpp"
-#include "net/dial_failure.hpp"
 #include "test/support/tcp_test_stage.hpp"
 
 namespace moshpit {
@@ -97,7 +96,7 @@ TEST_F(GatedListener, MembersGetInWhileStrangersAreRefused) {
   const std::vector<Error> errors = refused_of("another run");
   ASSERT_FALSE(errors.empty());
   EXPECT_LE(errors.size(), dials - HandshakeGate::stranger_burst);
-  EXPECT_EQ(dial_failure_of(errors.front()), DialFailure::wrong_secret) << errors.front().message();
+  EXPECT_EQ(errors.front().cause(), ErrorCause::unknown_invite) << errors.front().message();
   EXPECT_EQ(refused_of("").size(), 0U);
 }
 

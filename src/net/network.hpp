@@ -44,6 +44,7 @@ enum class Protocol : std::uint8_t {
   relay = 10,
   replica = 11,
   pieces = 12,  // has bulk priority, however short a question or answer is
+  bulletin = 13,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "loop/waiting.hpp"
-#include "net/dial_failure.hpp"
 #include "net/keep_from_children.hpp"
 #include "net/tls_stream.hpp"
 
@@ -21,17 +20,27 @@ using asio::ip::tcp;
 using Endpoints = std::vector<tcp::endpoint>;
 using Dialled = Result<std::unique_ptr<Link>>;
 
-Error unreachable(const Address& address, const std::string& why) {
+Error unreachable(const Address& address, const std::string& why, ErrorCause cause) {
   return Error(ErrorCode::unreachable,
                "Cannot reach " + address.text() + ": " + why +
-                   ". Check that the peer is running and that no firewall blocks the port.");
+                   ". Check that the peer is running and that no firewall blocks the port.",
+               cause);
+}
+
+ErrorCause cause_of(const std::error_code& problem) {
+  if (problem == asio::error::connection_refused) return ErrorCause::connection_refused;
+  const bool has_no_route =
+      problem == asio::error::host_unreachable || problem == asio::error::network_unreachable;
+  return has_no_route ? ErrorCause::no_route : ErrorCause::other;
 }
 
 // The error of a handshake, with the address in front.
 Error blame(const Address& address, const Error& error) {
-  if (error.code() == ErrorCode::unreachable) return unreachable(address, error.message());
+  if (error.code() == ErrorCode::unreachable)
+    return unreachable(address, error.message(), error.cause());
   return Error(error.code(),
-               std::string(tls_is_rejected) + address.text() + ": " + error.message() + ".");
+               "Rejected the connection to " + address.text() + ": " + error.message() + ".",
+               error.cause());
 }
 
 // Empty if the name is unknown.
@@ -106,8 +115,10 @@ Task<Result<void>> connect(Loop& loop, tcp::socket& socket, tcp::endpoint endpoi
   Waiting<std::error_code> connected(loop, deadline);
   socket.async_connect(endpoint, Fulfilment(connected));
   const auto problem = co_await connected;
-  if (!problem) co_return Error(ErrorCode::unreachable, std::string(connecting_timed_out));
-  if (*problem) co_return Error(ErrorCode::unreachable, problem->message());
+  if (!problem)
+    co_return Error(ErrorCode::unreachable, "the connection timed out",
+                    ErrorCause::connection_timeout);
+  if (*problem) co_return Error(ErrorCode::unreachable, problem->message(), cause_of(*problem));
   co_return Result<void>();
 }
 
@@ -135,7 +146,8 @@ Task<Dialled> dial_address(Loop& loop, asio::io_context& context, LinkTerms term
   const Time asked = loop.now();
   const auto endpoints = co_await resolve(loop, address);
   deadline += loop.now() - asked;
-  Dialled outcome = unreachable(address, std::string(name_is_unknown));
+  Dialled outcome =
+      unreachable(address, "the host name cannot be resolved (DNS)", ErrorCause::unknown_host);
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     TlsSession session(terms.tls, TlsRole::dialler, expected);
     const tcp::endpoint endpoint = endpoints[i];

@@ -125,8 +125,13 @@ TcpListener::TcpListener(Loop& loop, LinkTerms terms, tcp::acceptor acceptor)
   accepting_.spawn(accept_loop());
 }
 
+TcpListener::~TcpListener() { stop(); }
+
 // A process that was forked off has the socket open, too, and the port would stay taken.
-TcpListener::~TcpListener() { ::shutdown(acceptor_.native_handle(), SHUT_RD); }
+void TcpListener::stop() {
+  accepting_.cancel();
+  ::shutdown(acceptor_.native_handle(), SHUT_RD);
+}
 
 Task<> TcpListener::accept_loop() {
   bool listening = true;

@@ -26,6 +26,8 @@ class TcpListener {
   TcpListener(Loop& loop, LinkTerms terms, asio::ip::tcp::acceptor acceptor);
   ~TcpListener();
 
+  // Frees the port. Links that are open stay so.
+  void stop();
   std::uint16_t port() const { return port_; }
   Task<std::unique_ptr<Link>> accept() { return links_.receive(); }
 

@@ -45,6 +45,10 @@ Result<std::unique_ptr<TcpTransport>> TcpTransport::listen(RealLoop& loop, const
 TcpTransport::TcpTransport(std::unique_ptr<State> state) : state_(std::move(state)) {}
 TcpTransport::~TcpTransport() = default;
 
+void TcpTransport::stop_listening() {
+  if (state_->listener) state_->listener->stop();
+}
+
 void TcpTransport::advertise(Address address) {
   MOSHPIT_ASSERT(state_->listener);
   state_->advertised = std::move(address);

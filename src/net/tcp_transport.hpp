@@ -34,6 +34,7 @@ class TcpTransport final : public Transport {
 
   // addresses() begins with this one from now on. Requires: it listens.
   void advertise(Address address);
+  void stop_listening();
 
   std::vector<Address> addresses() const override;
   bool moved() override;

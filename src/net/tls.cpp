@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "net/dial_failure.hpp"
 #include "net/identity.hpp"
 
 namespace moshpit {
@@ -337,15 +336,18 @@ void TlsSession::explain_failure(int returned) {
   } else if (is_about_protocols(error)) {
     fail(covers_differ);
   } else if (ERR_GET_REASON(error) == SSL_R_TLSV1_ALERT_ACCESS_DENIED) {
-    fail(std::string(strangers_are_refused));
+    fail(
+        "it does not recognize this peer's invite, and is refusing a flood of such connections; "
+        "ask for a fresh invite",
+        ErrorCause::unknown_invite);
   } else {
     fail(no_peer(reason ? reason : "it closed the connection"));
   }
 }
 
-void TlsSession::fail(std::string why) {
+void TlsSession::fail(std::string why, ErrorCause cause) {
   state_ = State::failed;
-  failure_ = Error(ErrorCode::refused, std::move(why));
+  failure_ = Error(ErrorCode::refused, std::move(why), cause);
 }
 
 // Reads nothing that read() changes.

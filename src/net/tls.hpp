@@ -118,7 +118,7 @@ class TlsSession {
   void opened();
   void take_keys();
   void explain_failure(int returned);
-  void fail(std::string why);
+  void fail(std::string why, ErrorCause cause = ErrorCause::not_a_peer);
 
   Cover cover_;
   TlsRole role_;

@@ -12,7 +12,6 @@
 
 #include "base/assert.hpp"
 #include "loop/waiting.hpp"
-#include "net/dial_failure.hpp"
 
 namespace moshpit {
 namespace {
@@ -74,7 +73,9 @@ Task<Result<void>> TlsStream::shake_hands(Time deadline) {
 Result<void> TlsStream::outcome() const {
   if (session_.state() == TlsSession::State::open) return {};
   if (session_.state() == TlsSession::State::failed) return session_.failure();
-  return Error(ErrorCode::unreachable, std::string(handshake_is_unanswered));
+  return Error(ErrorCode::unreachable,
+               "it accepted the connection but did not answer the handshake",
+               ErrorCause::not_a_peer);
 }
 
 Task<bool> TlsStream::readable(std::optional<Time> deadline) {

@@ -211,6 +211,7 @@ void Peer::Door::leave() {
     tasks_->spawn(deliver(std::move(reply), participant_->leave(until)));
   });
   parted.get();
+  call([this](Participant&) { transport_->stop_listening(); });
   step_bell_.ring();  // the steps under way are cancelled
 }
 

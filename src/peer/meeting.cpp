@@ -105,20 +105,27 @@ Result<Peer> meet(const Invite& invite, const Arrival& arrival, const PeerOption
 }
 
 Result<RunPlan> plan_to_resume(const RunPlan& of_checkpoint, const RunPlan& own) {
-  RunPlan plan = of_checkpoint;
-  plan.steps = own.steps;
-  plan.outer_rate = own.outer_rate;
-  plan.outlier_factor = own.outlier_factor;
-  plan.members_to_begin = own.members_to_begin;
+  RunPlan plan = own;
+  plan.model = of_checkpoint.model;
+  plan.mode = of_checkpoint.mode;
+  plan.layout = of_checkpoint.layout;
+  plan.elements = of_checkpoint.elements;
+  plan.changes = of_checkpoint.changes;
+  plan.attachments = of_checkpoint.attachments;
+  plan.frozen = of_checkpoint.frozen;
+  // The length of one run counts periods, and that of the other counts local steps.
+  if ((of_checkpoint.period_time == Duration{0}) != (own.period_time == Duration{0})) {
+    plan.period_time = of_checkpoint.period_time;
+  }
   std::string difference = plan_difference(plan, own, {});
-  if (difference.empty() && plan.elements != own.elements) {
+  const bool counts_alike = plan.layout.empty() == own.layout.empty();
+  if (difference.empty() && counts_alike && plan.elements != own.elements) {
     difference = fmt::format("the state has {} values and not {}", plan.elements, own.elements);
   }
   if (!difference.empty()) {
     return Error(ErrorCode::incompatible,
                  "The checkpoint has another plan than this peer: " + difference + ".");
   }
-  plan.grid = own.grid;
   return plan;
 }
 

@@ -65,6 +65,7 @@ TEST(PlanToResume, MayBeLongerButNotAnother) {
   own.steps = 20;
   EXPECT_EQ(plan_to_resume(saved, own)->steps, 20u);
   EXPECT_EQ(plan_to_resume(saved, own)->layout, saved.layout);
+  own.layout = "of this peer";
   own.elements = 5;
   EXPECT_EQ(plan_to_resume(saved, own).error().message(),
             "The checkpoint has another plan than this peer: the state has 0 values and not 5.");

@@ -20,6 +20,7 @@
 #include "net/network.hpp"
 #include "net/tunnels.hpp"
 #include "peer/attendance.hpp"
+#include "peer/bulletins.hpp"
 #include "peer/entrance.hpp"
 #include "peer/helper_contacts.hpp"
 #include "peer/member_progress.hpp"
@@ -102,6 +103,7 @@ class Participant {
   std::string advice() const { return dial_back_.advice(); }
   Network& network() { return network_; }
   const Network& network() const { return network_; }
+  Bulletins& bulletins() { return bulletins_; }
   DialBack& dial_back() { return dial_back_; }
   KademliaDirectory& directory() { return directory_; }
 
@@ -124,6 +126,7 @@ class Participant {
   Tunnels tunnels_;
   DialBack dial_back_;
   BandwidthProbe probe_{network_};
+  Bulletins bulletins_{network_};
   KademliaDirectory directory_;
   Donor donor_;
   std::optional<CatchUp> catch_up_;  // the last or present one

@@ -219,6 +219,19 @@ void Peer::publish_time_use(const TimeUse& use) {
   door_->tell([=](Participant& participant) { participant.note_time_use(use); });
 }
 
+Result<void> Peer::post_bulletin(std::string bytes) {
+  if (bytes.empty() || bytes.size() > bulletin_limit) {
+    return Error(ErrorCode::invalid_argument,
+                 "A bulletin must have 1 to " + std::to_string(bulletin_limit) + " bytes.");
+  }
+  door_->tell([own = std::move(bytes)](Participant& one) { one.bulletins().post(own); });
+  return {};
+}
+
+std::map<PeerId, std::string> Peer::bulletins() const {
+  return door_->call([](Participant& one) { return one.bulletins().of_others(); });
+}
+
 void Peer::note_work(double samples, double samples_per_second) {
   door_->tell(
       [=](Participant& participant) { participant.note_work(samples, samples_per_second); });

@@ -74,6 +74,17 @@ std::string plan_difference(const RunPlan& run, const RunPlan& own,
   return fmt::format("{}", fmt::join(differences, ", "));
 }
 
+std::vector<std::string> plan_changes(const RunPlan& before, const RunPlan& after) {
+  std::vector<std::string> changes;
+  PlanTerms old = fields_of(before);
+  for (const auto& [name, value] : fields_of(after)) {
+    if (value != old[name])
+      changes.push_back(fmt::format("{} from {} to {}", name, old[name], value));
+  }
+  if (before.settings != after.settings) changes.emplace_back("settings");
+  return changes;
+}
+
 std::optional<Error> objection_to(const RunPlan& run, const Arrival& arrival) {
   if (!arrival.plan) return std::nullopt;
   const std::string difference = plan_difference(run, *arrival.plan, arrival.adopted_settings);

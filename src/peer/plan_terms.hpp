@@ -22,4 +22,7 @@ std::optional<Error> objection_to(const RunPlan& run, const Arrival& arrival);
 // Equal for plans that agree and have models of one size.
 std::uint64_t plan_digest(const RunPlan& plan, const std::vector<std::string>& adopted);
 
+// Such as "period from 8 to 16".
+std::vector<std::string> plan_changes(const RunPlan& before, const RunPlan& after);
+
 }  // namespace moshpit

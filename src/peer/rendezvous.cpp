@@ -107,7 +107,8 @@ Task<> Rendezvous::join() {
   const Time deadline = network_.loop().now() + entering_takes;
   Application own = application();
   auto joined = co_await participant_.join(std::move(own), deadline);
-  if (joined) participant_.averager().learn_clock(options_.arrival.checkpoint_step);
+  if (joined && options_.arrival.overtakes)
+    participant_.averager().learn_clock(options_.arrival.checkpoint_step);
   if (joined || joined.error().code() == ErrorCode::incompatible) {
     finish(std::move(joined));
     co_return;

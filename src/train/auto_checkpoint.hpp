@@ -11,7 +11,4 @@ namespace moshpit {
 CheckpointSource checkpoint_of(AutoTraining& training, const TrainedModel& model,
                                const RunPlan& plan);
 
-// Does nothing unless the checkpoint has a finite optimizer state of the model's length.
-void load_optimizer_state(const Checkpoint& checkpoint, const TrainedModel& model);
-
 }  // namespace moshpit

@@ -17,6 +17,7 @@
 #include "train/auto_checkpoint.hpp"
 #include "train/auto_training.hpp"
 #include "train/cadence_news.hpp"
+#include "train/checkpoint_notes.hpp"
 #include "train/trainer_work.hpp"
 #include "train/training_peer.hpp"
 

@@ -14,7 +14,24 @@
 namespace moshpit {
 namespace {
 
-constexpr const char* period_steps_note = "period_steps";
+constexpr const char* optimizer_section = "optimizer";
+
+const char* section_of_local_work(const RunPlan& plan) {
+  return makes_local_steps(plan) ? local_section : "gradients";
+}
+
+// Fetches the values in as many ranges as the run has fragments, which bounds the copies.
+template <class Function>
+void for_each_fetched(const RunPlan& plan, const TrainedModel& model, std::span<float> values,
+                      Function function) {
+  if (!model.fetches_ranges) model.fetch(values);
+  for (std::uint32_t i = 0; i < plan.fragments; ++i) {
+    const Range range = share_of(plan, values.size(), i);
+    const std::span<float> part = values.subspan(range.begin, range.size());
+    if (model.fetches_ranges) model.fetch(part);
+    function(part);
+  }
+}
 
 }  // namespace
 
@@ -39,25 +56,60 @@ CheckpointSource empty_checkpoint(const Training& training) {
   return source;
 }
 
-void add_section(CheckpointSource& source, const char* name, ValueStream values) {
+void add_section(CheckpointSource& source, const std::string& name, std::size_t size,
+                 ValueStream values) {
+  source.sizes.push_back(size);
   source.head.sections.push_back({name, {}});
   source.streams.push_back(std::move(values));
 }
 
-CheckpointSource checkpoint_of(Training& training, std::span<const float> attachments) {
+ValueStream fetched(const RunPlan& plan, const TrainedModel& model, std::span<float> values) {
+  return [&, values](const ValueSink& sink) { for_each_fetched(plan, model, values, sink); };
+}
+
+void add_optimizer_state(CheckpointSource& source, const RunPlan& plan, const TrainedModel& model) {
+  const std::span<float> state = model.optimizer_state;
+  if (!state.empty())
+    add_section(source, optimizer_section, state.size(), fetched(plan, model, state));
+}
+
+void load_optimizer_state(const Checkpoint& checkpoint, const TrainedModel& model) {
+  const Checkpoint::Section* const saved = checkpoint.find(optimizer_section);
+  if (saved == nullptr || saved->values.size() != model.optimizer_state.size()) return;
+  if (!has_anchor(checkpoint.plan.mode) || !all_finite(saved->values)) return;
+  std::span<const float> left = saved->values;
+  for_each_fetched(checkpoint.plan, model, model.optimizer_state, [&](std::span<float> part) {
+    std::ranges::copy(left.first(part.size()), part.begin());
+    left = left.subspan(part.size());
+    if (model.fetches_ranges) model.store(part);
+  });
+  if (!model.fetches_ranges) model.store(model.optimizer_state);
+}
+
+void load_state(const Checkpoint& checkpoint, Training& training) {
+  training.load_state(checkpoint.find(state_section)->values, checkpoint.step,
+                      Training::Standing::level, noted_amount(checkpoint, work_note));
+  if (checkpoint.plan.mode == TrainingMode::automatic) training.reach(position_in(checkpoint));
+}
+
+CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, const RunPlan& plan) {
+  const std::span<const float> attachments = Attachments(model).read();
   CheckpointSource source = empty_checkpoint(training);
   auto& notes = source.head.notes;
   source.has_failed = [&] { return training.has_failed(); };
   source.head.local_steps = training.local_steps();
-  add_section(source, state_section, [&](const ValueSink& sink) { training.read_state(sink); });
-  if (!attachments.empty()) add_section(source, attachments_section, stream_of(attachments));
+  add_section(source, state_section, plan.elements,
+              [&](const ValueSink& sink) { training.read_state(sink); });
+  if (!attachments.empty())
+    add_section(source, attachments_section, attachments.size(), stream_of(attachments));
+  if (has_anchor(plan.mode) && training.has_sound_work()) add_optimizer_state(source, plan, model);
   const PartialPeriod period = training.partial_period();
   if (period.steps == 0 && period.samples == 0) return source;
   notes.emplace_back(period_steps_note, std::to_string(period.steps));
   if (period.samples == 0) return source;
   notes.emplace_back(period_samples_note, fmt::format("{}", period.samples));
-  add_section(source, local_section,
-              [&](const ValueSink& sink) { training.read_parameters(sink); });
+  add_section(source, section_of_local_work(plan), training.parameters(),
+              [&](const ValueSink& sink) { training.read_local_work(sink); });
   return source;
 }
 
@@ -69,7 +121,7 @@ void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)
 }
 
 PartialPeriod partial_period_in(const Checkpoint& checkpoint) {
-  const Checkpoint::Section* const local = checkpoint.find(local_section);
+  const Checkpoint::Section* const local = checkpoint.find(section_of_local_work(checkpoint.plan));
   if (local != nullptr && !all_finite(local->values)) return {};
   const double steps = std::min(noted_amount(checkpoint, period_steps_note),
                                 static_cast<double>(checkpoint.plan.period));
@@ -77,7 +129,7 @@ PartialPeriod partial_period_in(const Checkpoint& checkpoint) {
 }
 
 std::span<const float> local_parameters_in(const Checkpoint& checkpoint) {
-  const Checkpoint::Section* const local = checkpoint.find(local_section);
+  const Checkpoint::Section* const local = checkpoint.find(section_of_local_work(checkpoint.plan));
   if (local == nullptr || !all_finite(local->values)) return {};
   return local->values;
 }

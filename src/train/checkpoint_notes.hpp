@@ -13,6 +13,7 @@
 namespace moshpit {
 
 inline constexpr const char* period_samples_note = "period_samples";
+inline constexpr const char* period_steps_note = "period_steps";
 inline constexpr const char* local_section = "local";
 // Checkpoints of release 0.1.0 lack it: all peers that go on from one count from 0.
 inline constexpr const char* work_note = "work";
@@ -20,21 +21,30 @@ inline constexpr const char* work_note = "work";
 // 0 unless the checkpoint has a note of this name with a finite, positive number.
 double noted_amount(const Checkpoint& checkpoint, std::string_view name);
 
-// Its notes and sections. Requires: both arguments outlive the source, and stay as they are.
-CheckpointSource checkpoint_of(Training& training, std::span<const float> attachments);
+// Its notes and sections. Requires: the arguments outlive the source, and stay as they are.
+CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, const RunPlan& plan);
+// Gives the training the state, as it was at the checkpoint's step.
+void load_state(const Checkpoint& checkpoint, Training& training);
 void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)& notes);
 
 // At most a whole period of the checkpoint's plan, and only finite values.
 PartialPeriod partial_period_in(const Checkpoint& checkpoint);
-// The parameters that belong to it; empty if there are none, or if they are not finite.
+// Its parameters, or in collective mode its mean gradient. Empty unless they are there and finite.
 std::span<const float> local_parameters_in(const Checkpoint& checkpoint);
 
-// The optimizer steps of an auto run; 0 in other modes.
+// The optimizer steps of the run. Outside auto mode, only a caller of the Trainer adds it.
 inline constexpr const char* position_note = "position";
 std::uint64_t position_in(const Checkpoint& checkpoint);
 
 // With the notes that all modes have, and no section.
 CheckpointSource empty_checkpoint(const Training& training);
-void add_section(CheckpointSource& source, const char* name, ValueStream values);
+void add_section(CheckpointSource& source, const std::string& name, std::size_t size,
+                 ValueStream values);
+// Of one of the model's spans.
+ValueStream fetched(const RunPlan& plan, const TrainedModel& model, std::span<float> values);
+
+// In auto and outer mode, where it is no part of the run's state.
+void add_optimizer_state(CheckpointSource& source, const RunPlan& plan, const TrainedModel& model);
+void load_optimizer_state(const Checkpoint& checkpoint, const TrainedModel& model);
 
 }  // namespace moshpit

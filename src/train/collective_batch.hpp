@@ -21,6 +21,7 @@ class CollectiveBatch {
   bool keeps_finite_state() const { return true; }  // it shares all of it
   std::span<float> parameters() { return here_.empty() ? model_.parameters : here_; }
   std::span<float> optimizer_state() { return model_.optimizer_state; }
+  const WeightedMean& gradients() const { return gradients_; }
   void write_change(std::span<float> change);
   void end_step();
   void take_parameters(const EndedStep& step);

@@ -20,6 +20,7 @@ class InlineWork final : public TrainerWork {
  public:
   InlineWork(Peer& member, const TrainedModel& model)
       : TrainerWork(member),
+        model_(model),
         training_(member.plan(), with_timed_optimizer(model), member.snapshot().step,
                   Training::Standing::level, RealLoop::since_boot()),
         link_(member, training_, model) {}
@@ -29,6 +30,7 @@ class InlineWork final : public TrainerWork {
   }
 
   void start(const Checkpoint* checkpoint, Duration timeout) override {
+    if (checkpoint != nullptr) load_optimizer_state(*checkpoint, model_);
     link_.start(checkpoint, timeout);
   }
   std::vector<StepReport> after_batch(double samples) override;
@@ -41,7 +43,7 @@ class InlineWork final : public TrainerWork {
     return report;
   }
   CheckpointSource checkpoint() override {
-    CheckpointSource source = checkpoint_of(training_, link_.attachments());
+    CheckpointSource source = checkpoint_of(training_, model_, peer().plan());
     source.head.step = link_.checkpoint_step();
     return source;
   }
@@ -72,9 +74,11 @@ class InlineWork final : public TrainerWork {
                     [this] { under_way_ = link_.begin_step(training_.begin(link_.run())); });
   }
   std::optional<StepReport> settle_where_it_must();
+  bool must_wait() const;
   void go_to_work();
   void tell_work();
 
+  TrainedModel model_;
   Training training_;
   TrainingPeer link_;
   std::optional<StepHandle> under_way_;
@@ -106,12 +110,18 @@ std::vector<StepReport> InlineWork::after_batch(double samples) {
   // a step of the state is due at once.
   for (int tries = 0; tries < 2 && training_.is_due(link_.run()); ++tries) {
     begin_step();
-    if (!training_.must_wait()) break;
+    if (!must_wait()) break;
     settle_one();
   }
   batch_began_ = RealLoop::now();
   go_to_work();
   return applied;
+}
+
+// A lone peer has no transfer to hide, and timing is not to decide when its outer step is made.
+bool InlineWork::must_wait() const {
+  if (training_.must_wait()) return true;
+  return peer().plan().mode == TrainingMode::outer && peer().snapshot().connected.empty();
 }
 
 // Who begins a step waits for those who are in the middle of a batch.
@@ -141,7 +151,7 @@ void InlineWork::tell_work() {
 }
 
 std::optional<StepReport> InlineWork::settle_where_it_must() {
-  if (!under_way_ || !(training_.must_wait() || under_way_->ready())) return std::nullopt;
+  if (!under_way_ || !(must_wait() || under_way_->ready())) return std::nullopt;
   return wait_for_step();
 }
 

@@ -12,11 +12,6 @@
 
 namespace moshpit {
 
-inline Values copy_to_offer(std::size_t size, const ValueStream& stream) {
-  auto spilled = size >= SpillFile::smallest_state ? SpillFile::write(size, stream) : std::nullopt;
-  return spilled ? *std::move(spilled) : Values(collected(stream, size));
-}
-
 inline Values moved_to_offer(Values values) {
   if (values.size() < SpillFile::smallest_state) return values;
   return SpillFile::write(values.size(), stream_of(values)).value_or(values);

@@ -8,8 +8,8 @@ namespace moshpit {
 
 struct PartialPeriod {
   std::uint64_t steps = 0;
-  // Only in outer mode, where the state holds the parameters of the last outer step. Unless this is
-  // 0, the checkpoint has the local parameters too.
+  // Of work that the state lacks. Unless this is 0, the checkpoint has the local parameters too, or
+  // in collective mode the mean gradient.
   double samples = 0;
 };
 

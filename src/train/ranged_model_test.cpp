@@ -76,7 +76,7 @@ std::vector<float> life_of(TestModel& model, const TrainedModel& trained, Traini
     training.settle(average({training.begin(run_at(0))}).front());
     seen.insert(seen.end(), model.parameters().begin(), model.parameters().end());
     if (step != 7) continue;
-    Checkpoint saved = collected(checkpoint_of(training, {}));
+    Checkpoint saved = collected(checkpoint_of(training, trained, plan));
     saved.plan = plan;
     const std::vector<float>& state = saved.sections[0].values;
     seen.insert(seen.end(), state.begin(), state.end());

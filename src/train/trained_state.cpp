@@ -223,7 +223,9 @@ bool TrainedState::has_sound_work() {
 
 // A period whose averaging step is under way is complete, and is averaged again after a resume.
 PartialPeriod TrainedState::partial_period(std::uint64_t steps) {
-  if (!makes_local_steps(plan_)) return {};
+  if (const auto* const batch = std::get_if<CollectiveBatch>(&fragments_.front().mode)) {
+    return {0, batch->gradients().samples()};
+  }
   PartialPeriod period;
   period.steps = is_under_way() && under_way_.front().takes_work ? plan_.period : steps;
   if (!has_replicas(plan_)) return period;
@@ -234,7 +236,10 @@ PartialPeriod TrainedState::partial_period(std::uint64_t steps) {
   return period.samples > 0 ? period : PartialPeriod();
 }
 
-void TrainedState::read_parameters(const ValueSink& sink) {
+void TrainedState::read_local_work(const ValueSink& sink) {
+  if (const auto* const batch = std::get_if<CollectiveBatch>(&fragments_.front().mode)) {
+    return sink(batch->gradients().mean());
+  }
   for (const Fragment& fragment : fragments_) {
     fragment.model.fetch(fragment.model.parameters);
     sink(fragment.model.parameters);
@@ -243,6 +248,12 @@ void TrainedState::read_parameters(const ValueSink& sink) {
 
 void TrainedState::continue_period(const PartialPeriod& period, std::span<const float> parameters) {
   if (parameters.size() != model_.parameters.size()) return;
+  if (auto* const batch = std::get_if<CollectiveBatch>(&fragments_.front().mode)) {
+    batch->put_back(parameters, period.samples);
+    fragments_.front().waiting = {period.samples, 1};
+    fresh_samples_ = period.samples;
+    return;
+  }
   // A fragment has up to a whole period of work, however recent the last step was.
   const std::uint64_t batches = fragments_.size() > 1 ? plan_.period : period.steps;
   for (Fragment& fragment : fragments_) {

@@ -69,7 +69,7 @@ class TrainedState {
   void load_state(std::span<const float> state, std::uint64_t step, Standing standing, double work);
   // `steps`: the local ones since the latest averaging step began.
   PartialPeriod partial_period(std::uint64_t steps);
-  void read_parameters(const ValueSink& sink);
+  void read_local_work(const ValueSink& sink);
   void continue_period(const PartialPeriod& period, std::span<const float> parameters);
 
  private:

@@ -84,14 +84,29 @@ std::uint64_t Trainer::checkpoint_step() const { return work_->status().checkpoi
 Result<std::string> Trainer::save_checkpoint(
     const std::string& folder, std::size_t keep,
     const std::vector<std::pair<std::string, std::string>>& notes) const {
+  return take_checkpoint(false, {notes}).save(folder, keep);
+}
+
+TakenCheckpoint Trainer::take_checkpoint(bool copies, const CheckpointExtras& extras) const {
   const Time began = RealLoop::now();
   CheckpointSource source = whole_checkpoint(*work_);
-  add_missing_notes(source.head, notes);
-  SystemFiles files;
-  auto file = CheckpointFolder(files, folder).save(source, keep);
-  if (file) work_->peer().publish_checkpoint(source.head.step);
+  add_missing_notes(source.head, extras.notes);
+  for (const auto& [name, values] : extras.sections) {
+    add_section(source, name, values.size(), stream_of(values));
+  }
+  if (copies) source = staged(source);
   work_->clock().add(TimeUse::checkpoints, RealLoop::now() - began);
-  return file;
+  GoodputClock* const clock = copies ? nullptr : &work_->clock();
+  const auto save = [source, clock, &peer = work_->peer()](const std::string& folder,
+                                                           std::size_t keep) {
+    const Time writing = RealLoop::now();
+    SystemFiles files;
+    auto file = CheckpointFolder(files, folder).save(source, keep);
+    if (file) peer.publish_checkpoint(source.head.step);
+    if (clock != nullptr) clock->add(TimeUse::checkpoints, RealLoop::now() - writing);
+    return file;
+  };
+  return {source.head.step, save};
 }
 
 Trainer::Trainer(std::unique_ptr<TrainerWork> work) : work_(std::move(work)) {}

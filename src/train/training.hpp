@@ -116,7 +116,7 @@ class Training {
   bool has_sound_work() { return state_.has_sound_work(); }
   // What state() lacks of the current period, and the reverse, for right after load_state().
   PartialPeriod partial_period() { return state_.partial_period(schedule_.steps_since()); }
-  void read_parameters(const ValueSink& sink) { state_.read_parameters(sink); }
+  void read_local_work(const ValueSink& sink) { state_.read_local_work(sink); }
   void continue_period(const PartialPeriod& period, std::span<const float> parameters);
   // As load_state(), for one that others gave.
   void take_up(const RunState& downloaded);

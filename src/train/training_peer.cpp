@@ -131,13 +131,11 @@ void TrainingPeer::resume(const Checkpoint& checkpoint, const std::vector<float>
   if (attachments_.size() > 0) {
     attachments_.load_from_end_of(checkpoint.find(attachments_section)->values);
   }
-  training_.load_state(state, checkpoint.step, Training::Standing::level,
-                       noted_amount(checkpoint, work_note));
-  training_.reach(position_in(checkpoint));
+  load_state(checkpoint, training_);
   if (peer_.newest_step() > checkpoint.step) return take_up(timeout, checkpoint.step);
   training_.continue_period(partial_period_in(checkpoint), local_parameters_in(checkpoint));
   if (peer_.plan().fragments > 1) return offer_own(checkpoint.step);
-  offer_own(checkpoint.step, {copy_to_offer(state.size(), stream_of(state))});
+  offer_own(checkpoint.step, {SpillFile::copy(state.size(), stream_of(state))});
 }
 
 std::uint64_t TrainingPeer::checkpoint_step() const {
@@ -204,7 +202,7 @@ void TrainingPeer::offer_settled(const StepReport& report) {
 void TrainingPeer::offer_own(std::uint64_t step) {
   if (peer_.plan().fragments > 1) return offer_own(step, training_.state_to_offer());
   const auto state = [this](const ValueSink& sink) { training_.read_state(sink); };
-  offer_own(step, {copy_to_offer(peer_.plan().elements, state)});
+  offer_own(step, {SpillFile::copy(peer_.plan().elements, state)});
 }
 
 void TrainingPeer::offer_own(std::uint64_t step, std::vector<Values> parts) {

@@ -36,7 +36,6 @@ class TrainingPeer {
 
   Training::Run run() const;
   std::uint64_t checkpoint_step() const;
-  std::span<const float> attachments() const { return attachments_.read(); }
 
  private:
   void take_up(Duration timeout, std::optional<std::uint64_t> own_step);

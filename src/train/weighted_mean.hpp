@@ -19,7 +19,8 @@ class WeightedMean {
   bool add(std::span<const float> vector, double samples);
 
   double samples() const { return samples_; }
-  double norm() const;  // of the mean
+  std::span<const float> mean() const { return mean_; }  // empty without samples
+  double norm() const;                                   // of the mean
 
   // The mean of all that was added, and zeros if that is nothing; nothing is left afterwards.
   void take(std::span<float> mean);

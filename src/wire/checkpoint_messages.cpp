@@ -75,6 +75,24 @@ Bytes encode(const CheckpointHeader& header) {
   return serialise(message);
 }
 
+// Concatenated messages are merged, and a short field takes two bytes beside its content.
+Bytes encode_padded(const CheckpointHeader& header) {
+  constexpr std::size_t room_for_health = 160;
+  constexpr std::size_t longest_piece = 100;
+  const std::vector<CheckpointHeader::Section> longest(header.checkpoint.sections.size(),
+                                                       {~std::uint64_t{0}, {}});
+  const std::size_t size =
+      encode(CheckpointHeader{header.checkpoint, longest, {}}).size() + room_for_health;
+  Bytes bytes = encode(header);
+  while (bytes.size() < size) {
+    const std::size_t left = size - bytes.size() - 2;
+    wire::CheckpointHeader filler;
+    filler.set_padding(std::string(left > longest_piece ? longest_piece / 2 : left, ' '));
+    append(bytes, serialise(filler));
+  }
+  return bytes;
+}
+
 std::optional<CheckpointHeader> decode_checkpoint_header(ByteView bytes) {
   wire::CheckpointHeader message;
   if (!parse_long(message, bytes) || !within_limits(message)) return std::nullopt;

@@ -28,6 +28,8 @@ inline constexpr std::size_t checkpoint_parts_limit = 1000;  // sections; notes
 inline constexpr std::size_t checkpoint_text_limit = 64 * 1024;
 
 Bytes encode(const CheckpointHeader& header);
+// Its length depends only on header.checkpoint, so it can be written after the values behind it.
+Bytes encode_padded(const CheckpointHeader& header);
 std::optional<CheckpointHeader> decode_checkpoint_header(ByteView bytes);
 
 }  // namespace moshpit

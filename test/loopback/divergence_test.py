@@ -57,8 +57,8 @@ class Divergence(ProgramTest):
 
     def test_the_message_says_how_to_go_on(self):
         self.train()
-        good = self.files()[-1]
         said = run("run", "--resume", self.folder, "--steps", "960", "--lr", "5").stdout
+        good = f"{self.folder}/step-{20:020}.checkpoint"  # the extension has no closing step there
         self.assertIn("--lr changes from 0.05 to 5", said)
         self.assertEqual(said.count("Training has diverged"), 1, said)
         self.assertIn(f"The last good checkpoint, {good}, is kept", said)

@@ -90,6 +90,18 @@ class PremadeInvite(ProgramTest):
             machine = self.member(*command, "--invite-file", file, "--outbound-only")
             self.assertIn(address, machine.next("waiting")["message"])
 
+    def test_a_stopped_run_can_be_changed(self):
+        short = ("run", "--hidden", "4", "--data", self.folder, "--overlap", "0", "--checkpoints",
+                 self.folder / "changed")
+        run(*short, "--steps", "32", "--period", "2")
+        said = run(*short, "--resume", short[-1], "--steps", "64", "--period", "8").stdout
+        self.assertIn("after step 32, with changes: period from 2 to 8, steps to 64.", said)
+        self.assertIn("after 32 local steps", said)
+        invite = run("invite", "new", free_address()).stdout
+        said = run(*short, "--steps", "80", MOSHPIT_INVITE=invite).stdout
+        self.assertIn("period from 8 to 16, steps to 80, another invite.", said)
+        self.assertIn("after 16 local steps", said)
+
     def test_config_show_agrees_with_run(self):
         invite = run("invite", "new", free_address()).stdout
         short = ("--hidden", "4", "--steps", "16", "--seed", "-1", "--data", self.folder)
@@ -98,12 +110,12 @@ class PremadeInvite(ProgramTest):
         self.assertEqual(run("run", *saved, MOSHPIT_INVITE=invite).returncode, 0)
         another = run("invite", "new", free_address()).stdout
         for command in (("run",), ("config", "show")):
-            self.refused(run(*command, *saved, MOSHPIT_INVITE=another), "another invite")
+            self.assertEqual(run(*command, *saved, MOSHPIT_INVITE=another).returncode, 0)
             self.refused(run(*command, *saved), "already holds a checkpoint")
         for words in (saved, (*short, "--outbound-only"), (*short, "--advertise", "localhost")):
             result = run("config", "show", *words, MOSHPIT_INVITE=invite)
             self.assertEqual(result.returncode, 0, result.stderr)
-        for words in (("--period", "3"), ("--momentum", "0.1"), ("--resume", self.folder)):
+        for words in (("--mode", "outer"), ("--momentum", "0.1"), ("--resume", self.folder)):
             refusal = run("run", *saved, *words, MOSHPIT_INVITE=invite)
             self.refused(refusal, words[0].lstrip("-"))
             self.refused(run("config", "show", *saved, *words, MOSHPIT_INVITE=invite),

@@ -18,6 +18,7 @@ LEVELS = {
     "average": 4,
     "peer": 5,
     "train": 6,
+    "run": 7,
     "torch": 7,
 }
 

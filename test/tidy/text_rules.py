@@ -47,7 +47,7 @@ BANNED_IN_PRODUCT = [
      LIBRARY, r"src/base/assert\.hpp|include/moshpit/result\.hpp", "the library does not print"),
     (r"\bNDEBUG\b", ALL_BUT_TESTS, r"$^", "one code for every build"),
     (r"\bgetenv\b", ALL_BUT_TESTS,
-     r"app/(options/layers|system/terminal|commands/given_invite)\.cpp|"
+     r"app/(options/layers|system/terminal)\.cpp|src/run/invite_lookup\.cpp|"
      r"src/base/(spill_file|typed_path)\.cpp",
      "no setting comes from the environment but the program's options, paths and TMPDIR"),
     (r"\bunordered_(multi)?(map|set)\b",

@@ -23,12 +23,9 @@ _LOSSES_KEPT = 64  # on the device, between two averaging steps
 
 
 class PeerSampler(Sampler[int]):
-    """Shuffles anew for each epoch, and deals the indices out to the ranks in equal numbers."""
+    """What a pickled sampler() becomes. It shuffles each epoch, and splits it among the ranks."""
 
     def __init__(self, data: Sized, seed: int, rank: int, ranks: int) -> None:
-        if not isinstance(data, Sized):
-            raise Error("invalid_argument", "sampler() needs a data set with a length. Shuffle a "
-                                            "stream yourself, with optimizer.seed.")
         self._data, self._seed, self._rank, self._ranks = data, seed, rank, ranks
         self._epoch = 0
 
@@ -55,10 +52,7 @@ def repeated(loader: Iterable[T], is_stopping: Callable[[], bool]) -> Iterator[T
     step in which they stop together.
     """
     latest: list[T] = []
-    for epoch in itertools.count():
-        sampler: Any = getattr(loader, "sampler", None)
-        if epoch > 0 and hasattr(sampler, "set_epoch"):
-            sampler.set_epoch(epoch)
+    while True:
         is_empty = True
         try:
             for batch in loader:
@@ -71,27 +65,6 @@ def repeated(loader: Iterable[T], is_stopping: Callable[[], bool]) -> Iterator[T
         if is_empty:
             raise Error("invalid_argument", "The loader has no batches, or cannot be repeated: "
                                             "pass a DataLoader or a list, not an iterator.")
-
-
-def reseed(source: Any, seed: int) -> None:
-    """Changes the order of a loader that a framework has seeded alike on all machines."""
-    if isinstance(source, (Mapping, tuple, list)):  # several loaders, or a list of indices
-        parts = source.values() if isinstance(source, Mapping) else source
-        parts = [part for part in parts if hasattr(part, "sampler")]
-    else:
-        parts = [getattr(source, name, None) for name in ("sampler", "batch_sampler")]
-    for part in parts:
-        if part is not None:
-            reseed(part, seed)
-    if not isinstance(source, Sampler):
-        return
-    own = vars(source)
-    if "initial_seed" in own:  # Accelerate's
-        own["initial_seed"] = seed
-    elif "seed" in own:  # as in DistributedSampler
-        own["seed"] = seed
-    elif "generator" in own:
-        own["generator"] = (own["generator"] or torch.Generator()).manual_seed(seed)
 
 
 class BatchWatch:

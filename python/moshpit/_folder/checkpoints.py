@@ -8,18 +8,35 @@ import time
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Optional
+from typing import Callable, NamedTuple, Optional
 
 from moshpit import Error
 from moshpit._folder import files
 from moshpit._folder.deferred_signals import deferred_signals
 from moshpit._folder.peers import MISSED_HEARTBEATS, Registry
-from moshpit._moshpit import Checkpoint, Trainer, load_newest_checkpoint, save_checkpoint
+from moshpit._moshpit import (
+    Checkpoint,
+    Peer,
+    Trainer,
+    _fit_checkpoint,
+    load_newest_checkpoint,
+    save_checkpoint,
+)
 
 _log = logging.getLogger("moshpit")
 
+KEPT = 2
 _ATTEMPTS = 3  # a file that fails so often is damaged, and not merely read at a bad moment
 _SHORTEST_LOCK_TIMEOUT = 2.0  # seconds; a busy machine can stall the holder for less than that
+
+
+class Taken(NamedTuple):
+    """A checkpoint that is not saved yet."""
+
+    step: int
+    save: Callable[[Path, int], str]
+    is_last: bool = False  # of this machine, so there is no later chance
+    is_final: bool = False  # of the run
 
 
 def name_of(step: int) -> str:
@@ -27,7 +44,7 @@ def name_of(step: int) -> str:
 
 
 class Checkpoints:
-    """Saves and loads for one machine. Only the caller's thread uses it."""
+    """Saves and loads for one machine. One thread at a time uses it."""
 
     def __init__(self, folder: Path, registry: Registry, refresh: float) -> None:
         self._folder = folder
@@ -65,34 +82,49 @@ class Checkpoints:
             time.sleep(min(self._pause, 0.2))
 
     def save(self, trainer: Trainer, run: str, *, wait: bool, final: bool = False) -> None:
-        """Saves unless the folder has a later state. A failure is a warning.
+        """Like write(), but a failure is a warning."""
+        try:
+            self.write(Taken(trainer.checkpoint_step(),
+                             lambda folder, _: save_checkpoint(folder, trainer), wait, final), run)
+        except (Error, OSError) as error:
+            warnings.warn(f"Cannot save a checkpoint in {self._folder}: {error}", stacklevel=3)
 
-        With `wait` there is no later chance, so it waits for other saves and retries.
-        """
-        for attempts_left in reversed(range(_ATTEMPTS if wait else 1)):
+    def write(self, taken: Taken, run: str) -> None:
+        """Saves unless the folder has a later state. A last one waits for others, and retries."""
+        for attempts_left in reversed(range(_ATTEMPTS if taken.is_last else 1)):
             try:
-                with self.locked(wait=wait) as is_held:
+                with self.locked(wait=taken.is_last) as is_held:
                     if is_held and not self._registry.is_replaced(run):
-                        self._save_if_newer(trainer, final=final)
+                        self._save_if_newer(taken)
+                return
             except (Error, OSError) as error:
-                if attempts_left and (isinstance(error, OSError) or error.code == "io"):
-                    time.sleep(self._pause)
-                    continue
-                warnings.warn(f"Cannot save a checkpoint in {self._folder}: {error}", stacklevel=3)
-            return
+                if not (attempts_left and (isinstance(error, OSError) or error.code == "io")):
+                    raise
+            time.sleep(self._pause)
 
-    def _save_if_newer(self, trainer: Trainer, *, final: bool) -> None:
-        own = trainer.checkpoint_step()
+    def fit(self, checkpoint: Checkpoint, peer: Peer, steps: int) -> None:
+        """Converts the checkpoint, and the folder with it, to the plan of the resumed run."""
+        before, was_final = checkpoint.step, self.has_final()
+        _fit_checkpoint(checkpoint, peer, steps, self._folder)
+        if checkpoint.step != peer.plan.steps and (was_final or checkpoint.step < before):
+            files.share_with_group(self._folder / name_of(min(before, checkpoint.step)))
+            files.replace(self._latest, f"{min(before, checkpoint.step)}\n")
+
+    def has_final(self) -> bool:
+        return (files.read(self._latest) or "").endswith(" final\n")
+
+    def _save_if_newer(self, taken: Taken) -> None:
+        own = taken.step
         newest = max((step for step, written in self.listed().items()
                       if self._passed_over.get(step) != written), default=-1)
         if newest > own or (newest == own and self._is_final(newest)):
             return
         with deferred_signals():
-            file = save_checkpoint(self._folder, trainer)
+            file = taken.save(self._folder, KEPT)
         own = int(Path(file).stem.removeprefix("step-"))  # auto mode may have averaged meanwhile
         files.share_with_group(self._folder / name_of(own))
         _log.info("Saved the checkpoint %s.", file)
-        files.replace(self._latest, f"{own}{' final' if final else ''}\n")
+        files.replace(self._latest, f"{own}{' final' if taken.is_final else ''}\n")
 
     def _is_final(self, step: int) -> bool:
         return files.read(self._latest) == f"{step} final\n"
@@ -125,7 +157,7 @@ class Checkpoints:
                 if not self._passed_over or attempts >= _ATTEMPTS:
                     return checkpoint
             except Error as error:
-                is_damaged = " failed: " not in str(error)  # as a system call's error says
+                is_damaged = error.cause != "other"
                 if attempts >= _ATTEMPTS and (is_damaged or time.monotonic() >= deadline):
                     raise
             time.sleep(self._pause)

@@ -2,20 +2,12 @@
 
 import fcntl
 import os
-import time
 from typing import Optional
 
 from moshpit import Error
 from moshpit._base import log
-from moshpit._moshpit import (
-    Checkpoint,
-    RunPlan,
-    Trainer,
-    _plan_to_resume,
-    _typed_path,
-    load_newest_checkpoint,
-    save_checkpoint,
-)
+from moshpit._folder.checkpoints import KEPT, Taken
+from moshpit._moshpit import Checkpoint, _typed_path, load_newest_checkpoint
 
 
 class OwnFolder:
@@ -38,43 +30,18 @@ class OwnFolder:
                                             "give each peer its own folder.") from None
         except OSError:
             pass  # the file system has no locks
-        self._saved_at = time.monotonic()
 
     def load(self) -> Optional[Checkpoint]:
         """A damaged folder is only a warning, because another machine may have a good one."""
-        if not any(self.path.glob("step-*.checkpoint")):
-            return None
         try:
             return load_newest_checkpoint(self.path)
         except Error as error:
-            log.warn(str(error))
+            if error.cause != "no_checkpoint":
+                log.warn(str(error))
             return None
 
-    def plan_to_resume(self, checkpoint: Checkpoint, plan: RunPlan) -> RunPlan:
-        try:
-            return _plan_to_resume(checkpoint.plan, plan)
-        except Error as error:
-            raise Error(error.code, f"{error} Use the arguments that {self.path} was written with, "
-                                    "or pass another folder as `checkpoints`.") from None
+    def write(self, taken: Taken) -> None:
+        log.logger.info("Saved the checkpoint %s.", taken.save(self.path, KEPT))
 
-    def keep(self, trainer: Trainer, every: float) -> None:
-        if not self._lock.closed and time.monotonic() - self._saved_at >= every:
-            self._save(trainer)
-
-    def close(self, trainer: Optional[Trainer]) -> None:
-        """Saves the trainer's state, and unlocks the folder. A second call does nothing."""
-        if self._lock.closed:
-            return
-        with self._lock:
-            if trainer is not None:
-                self._save(trainer)
-
-    def _save(self, trainer: Trainer) -> None:
-        if not trainer.has_state():
-            return
-        try:
-            file = save_checkpoint(self.path, trainer)
-            log.logger.info("Saved the checkpoint %s.", file)
-        except Error as error:
-            log.warn(f"Cannot save a checkpoint in {self.path}: {error}")
-        self._saved_at = time.monotonic()
+    def close(self) -> None:
+        self._lock.close()

@@ -5,6 +5,7 @@ from typing import Any, Callable, Optional
 from torch.optim import Optimizer
 
 from moshpit import Error
+from moshpit._base.patches import Patches
 from moshpit._state.optimizer_list import OneOrMore, Optimizers
 from moshpit._state.optimizer_state import is_a
 
@@ -20,10 +21,8 @@ class Prepared:
         inner = wrapper.optimizer  # which an earlier run may have redirected
         self.inner: Optimizer = inner.members[0] if isinstance(inner, _Redirected) else inner
 
-    def redirect(self, step: Callable[[], None]) -> None:
-        """The wrapper keeps bound methods of its optimizer, so it is initialized again."""
-        type(self.wrapper).__init__(self.wrapper, _Redirected(self.inner, step), False,
-                                    self.wrapper.scaler)
+    def redirect(self, step: Callable[[], None], patches: Patches) -> None:
+        patches.redirect(self.wrapper, _Redirected(self.inner, step))
 
 
 def prepared_of(optimizer: OneOrMore) -> Optional[Prepared]:

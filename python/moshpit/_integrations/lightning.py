@@ -2,25 +2,32 @@
 
 import importlib
 import math
+import signal
 from typing import Any, Optional
 
 from torch import Tensor
 
 from moshpit import Error
 from moshpit._base import log
-from moshpit._data.batches import reseed
+from moshpit._data.reader import Reader
+from moshpit._integrations.length import start
+from moshpit._integrations.lightning_progress import Progress
+from moshpit._integrations.loaders import adopt
+from moshpit._base.patches import Patches
 from moshpit.optimizer import Optimizer
+
+_TERMINATED = 128 + signal.SIGTERM
 
 
 class LightningRun:
-    """The hooks of a Callback. The Trainer's global_step keeps counting this machine's steps."""
+    """The hooks of a Callback. global_step begins where the run is, and counts own steps."""
 
     def __init__(self, options: dict[str, Any]) -> None:
         self.optimizer: Optional[Optimizer] = None  # once training has begun
         self._options = options
         self._loss: Any = 0
-        self._first_epoch = 0
-        self._limits: tuple[Any, ...] = ()
+        self._patches = Patches()
+        self._readers: list[Reader] = []
 
     def on_train_start(self, trainer: Any, module: Any) -> None:
         if not module.automatic_optimization:
@@ -29,12 +36,13 @@ class LightningRun:
                                             "from configure_optimizers(), and set "
                                             "trainer.should_stop when it has finished.")
         clips_norm = trainer.gradient_clip_val and trainer.gradient_clip_algorithm != "value"
-        options = {"steps": trainer.estimated_stepping_batches,
-                   "max_grad_norm": trainer.gradient_clip_val if clips_norm else None,
+        options = {"max_grad_norm": trainer.gradient_clip_val if clips_norm else None,
                    **self._options}
         if "batch_size" not in options:
             options["batch_size"] = _batch_size_of(trainer) * trainer.accumulate_grad_batches
-        self.optimizer = Optimizer(module, trainer.optimizers, **options)
+        self.optimizer = start(module, trainer.optimizers, options,
+                               trainer.estimated_stepping_batches,
+                               0 if trainer.max_steps > 0 else trainer.world_size)
         for config in trainer.lr_scheduler_configs:
             steps = 1 if config.interval == "step" else _steps_per_epoch(trainer)
             self.optimizer.follow(config.scheduler, every=steps * config.frequency)
@@ -42,21 +50,31 @@ class LightningRun:
                 log.warn(f"The scheduler counts epochs of {steps} steps. A machine with other "
                          "devices or data would use other learning rates: give the scheduler "
                          '"interval": "step".')
-        trainer.optimizers = [self.optimizer]
-        self._first_epoch = trainer.current_epoch
-        # In collective mode, a machine may make several steps for each step of the run.
-        clip_value = None if clips_norm else trainer.gradient_clip_val
-        self._limits = _swap_limits(trainer, (-1, -1, 0, None, clip_value))
+        self._take_over(trainer, self.optimizer)
+        if clips_norm:
+            self._patches.set(trainer, "gradient_clip_val", None)
         trainer.should_stop = self.optimizer.finished
 
-    def on_train_epoch_start(self, trainer: Any, _module: Any) -> None:
-        assert self.optimizer is not None
-        reseed(trainer.train_dataloader, self.optimizer._machine_seed + trainer.current_epoch)
-        if trainer.current_epoch == self._first_epoch:  # whose first batches are drawn already
-            iter(trainer.fit_loop._data_fetcher)
+    def _take_over(self, trainer: Any, optimizer: Optimizer) -> None:
+        patches, fit = self._patches, trainer.fit_loop
+        patches.callback(setattr, trainer, "optimizers", trainer.optimizers)
+        trainer.optimizers = [optimizer]
+        # In collective mode, a machine may make several steps for each step of the run.
+        patches.set(fit, "max_epochs", -1)
+        patches.set(fit, "min_epochs", 0)
+        patches.set(fit.epoch_loop, "max_steps", -1)
+        patches.set(fit.epoch_loop, "min_steps", None)
+        self._readers = adopt(trainer.train_dataloader, optimizer._feed, patches, keeps_length=True)
+        self._progress = Progress(trainer, optimizer.steps_done, self._readers)
+        optimizer.remember("lightning", self._progress)
+        self._progress.restore()
+        iter(fit._data_fetcher)  # whose first batches are drawn already
 
     def on_train_batch_start(self, _trainer: Any, _module: Any, batch: Any, _index: int) -> None:
         assert self.optimizer is not None
+        self._progress.batch_begins()
+        for reader in self._readers:
+            reader.use_batch()
         self.optimizer._watch.saw(batch)
 
     def on_before_backward(self, _trainer: Any, _module: Any, loss: Tensor) -> None:
@@ -66,36 +84,40 @@ class LightningRun:
         assert self.optimizer is not None
         self.optimizer._watch.saw_loss(self._loss)
         self._loss = 0
+        self._progress.step_begins()
 
     def on_train_batch_end(self, trainer: Any, *_: Any) -> None:
         assert self.optimizer is not None
-        trainer.should_stop = trainer.should_stop or self.optimizer.finished
+        if self.optimizer.finished and not self._is_preempted(trainer):
+            trainer.should_stop = True  # which starts a validation
 
     def on_train_end(self, trainer: Any, _module: Any) -> None:
         assert self.optimizer is not None
-        _swap_limits(trainer, self._limits)
-        self.optimizer.close()
+        with self._patches:
+            self.optimizer.close()
+        if self._is_preempted(trainer):
+            raise SystemExit(_TERMINATED)
 
-    def on_exception(self, _trainer: Any, _module: Any, error: BaseException) -> None:
-        if self.optimizer is not None:
-            self.optimizer.__exit__(type(error), error, None)
+    def on_exception(self, trainer: Any, _module: Any, error: BaseException) -> None:
+        with self._patches:
+            if self.optimizer is not None:
+                self.optimizer.__exit__(type(error), error, None)
+        if isinstance(error, SystemExit) and self._is_preempted(trainer):
+            error.code = error.code or _TERMINATED
+
+    def _is_preempted(self, trainer: Any) -> bool:
+        """Lightning would exit with status 0, which tells a scheduler that the job is done."""
+        is_complete = self.optimizer is not None and self.optimizer._status.is_complete
+        return bool(trainer.received_sigterm) and not is_complete
 
 
 def attach_to(trainer: Any, package: str, options: dict[str, Any]) -> LightningRun:
     """lightning.pytorch and pytorch_lightning each accept only their own Callback."""
     callback = importlib.import_module(package).Callback
     run: LightningRun = type("LightningRun", (LightningRun, callback), {})(options)
-    trainer.callbacks.insert(0, run)
+    others = [one for one in trainer.callbacks if not isinstance(one, LightningRun)]
+    trainer.callbacks[:] = [run, *others]
     return run
-
-
-def _swap_limits(trainer: Any, limits: tuple[Any, ...]) -> tuple[Any, ...]:
-    fit, epoch = trainer.fit_loop, trainer.fit_loop.epoch_loop
-    old = (fit.max_epochs, epoch.max_steps, fit.min_epochs, epoch.min_steps,
-           trainer.gradient_clip_val)
-    (fit.max_epochs, epoch.max_steps, fit.min_epochs, epoch.min_steps,
-     trainer.gradient_clip_val) = limits
-    return old
 
 
 def _batch_size_of(trainer: Any) -> int:

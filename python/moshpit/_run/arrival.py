@@ -1,14 +1,18 @@
-"""Opens the peer of an Optimizer that has no shared folder: it joins, resumes or starts a run."""
+"""Opens the peer of an Optimizer, in the way that the library decides."""
 
 import base64
 import contextlib
 import hashlib
-from typing import Any, Optional
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Optional, Union
 
 from moshpit import Error
 from moshpit._base.log import logger
+from moshpit._base.waiting import interruptibly
 from moshpit._folder.own_folder import OwnFolder
-from moshpit._moshpit import Checkpoint, Peer, RunPlan, _is_of_invite
+from moshpit._moshpit import Checkpoint, Peer, RunPlan, _Course, _decide, _fit_checkpoint
+from moshpit._run.relayout import rearranged
 from moshpit._run.settings import RunSettings
 
 _PREMADE = "moshpit2:"
@@ -16,39 +20,61 @@ _SECRET_SIZE = 16  # Invite::secret_size
 _AUTO_MARK = bytes(2)  # `moshpit invite new` makes the run id begin with it
 
 
+def course_from(checkpoint: Optional[Checkpoint], settings: RunSettings,
+                model: Any) -> tuple[_Course, Optional[Checkpoint]]:
+    """Returns the checkpoint too, because it may have to be rearranged for the model."""
+    if checkpoint:
+        wanted = settings.plan_after(checkpoint.plan, model)
+        checkpoint = rearranged(checkpoint, wanted, model)
+    else:
+        wanted = settings.new_plan(model, _default_mode(settings.invite))
+    with _naming(settings.folder or settings.checkpoints):
+        return _decide(wanted, settings.steps, settings.invite, checkpoint), checkpoint
+
+
 def arrive(settings: RunSettings, model: Any,
            folder: Optional[OwnFolder]) -> tuple[Peer, Optional[Checkpoint]]:
-    """Returns the peer, and the checkpoint to pass to Trainer."""
-    checkpoint = folder.load() if folder else None
-    if settings.invite and not settings.invite.startswith(_PREMADE):
-        logger.info("Joining the run of the invite.")
-        peer = Peer.meet(settings.invite, model=settings.model_name, on_wait=_tell,
-                         **settings.peer_options)
-        if folder and checkpoint:
-            _check_is_of_the_run(folder, checkpoint, peer)
-        return peer, checkpoint
-    mode = checkpoint.plan.mode if checkpoint else _default_mode(settings.invite)
-    plan = settings.new_plan(model, mode)
+    """For a run without a shared folder. Returns the checkpoint to pass to Trainer."""
+    course, checkpoint = course_from(folder.load() if folder else None, settings, model)
+    if checkpoint or course.action == "join":
+        (logger.warning if course.has_changes else logger.info)("%s", course.reason)
+    peer = _open(course, settings, model)
     if folder and checkpoint:
-        if settings.invite and not _is_of_invite(checkpoint, settings.invite):
-            raise Error("invalid_argument", f"{folder.path} holds a checkpoint of a run with "
-                        "another invite: pass another folder as `checkpoints`. To start from its "
-                        "weights, load them with moshpit.load_state_dict().")
-        plan = folder.plan_to_resume(checkpoint, plan)
-    step = checkpoint.step if checkpoint else 0
-    if step >= plan.steps:  # the other machines have probably finished too
-        if folder:
-            folder.close(None)  # a new checkpoint would carry the id of this peer's own run
-        return Peer.start_run(plan, step), checkpoint
-    if settings.invite:
-        peer = _meet(settings.invite, settings, model, plan, step)
-    else:
-        peer = _start(plan, step, settings.peer_options)
+        with contextlib.ExitStack() as undo, _naming(folder.path):
+            undo.callback(peer.leave)
+            _fit_checkpoint(checkpoint, peer, settings.steps, folder.path)
+            undo.pop_all()
     if folder and checkpoint and peer.started_the_run:
         logger.info("Resumed the run from the checkpoint in %s.", folder.path)
-    elif settings.invite:
+    elif course.action == "meet":
         logger.info("%s the run.", "Started" if peer.started_the_run else "Joined")
     return peer, checkpoint
+
+
+def _open(course: _Course, settings: RunSettings, model: Any) -> Peer:
+    invite, options = settings.invite or "", settings.peer_options
+    if course.action == "finished":
+        return Peer.start_run(course.plan, course.step)
+    if course.action == "start":
+        return _start(course.plan, course.step, options)
+    if course.action == "meet":
+        return _meet(invite, settings, model, course)
+    return interruptibly(
+        lambda: Peer.meet(invite, model=settings.model_name, on_wait=_tell, **options))
+
+
+@contextlib.contextmanager
+def _naming(folder: Union[Path, str, None]) -> Iterator[None]:
+    try:
+        yield
+    except Error as error:
+        if error.cause == "checkpoint_ahead":
+            fix = f"Stop the run and resume it from {folder}"
+        elif error.code == "incompatible":
+            fix = f"Use the arguments that {folder} was written with"
+        else:
+            raise
+        raise Error(error.code, f"{error} {fix}, or pass another folder.", error.cause) from None
 
 
 def _default_mode(invite: Optional[str]) -> str:
@@ -56,7 +82,8 @@ def _default_mode(invite: Optional[str]) -> str:
 
     A run cannot change its mode when they do, and until then only the invite tells of them.
     """
-    return "moshpit-sgd" if invite and not _run_id(invite).startswith(_AUTO_MARK) else "auto"
+    is_old = invite and invite.startswith(_PREMADE) and not _run_id(invite).startswith(_AUTO_MARK)
+    return "moshpit-sgd" if is_old else "auto"
 
 
 def _run_id(invite: str) -> bytes:
@@ -66,13 +93,14 @@ def _run_id(invite: str) -> bytes:
     return hashlib.sha256(b"".join(fields)).digest()
 
 
-def _meet(invite: str, settings: RunSettings, model: Any, plan: RunPlan, step: int) -> Peer:
+def _meet(invite: str, settings: RunSettings, model: Any, course: _Course) -> Peer:
     """A script that leaves the mode open joins a run with the default of either release."""
     try:
-        return Peer.meet(invite, plan, step, on_wait=_tell, **settings.peer_options)
+        return Peer.meet(invite, course.plan, course.step, on_wait=_tell,
+                         overtakes=course.overtakes, **settings.peer_options)
     except Error as error:
-        if error.code == "incompatible" and settings.leaves_mode_open and step == 0:
-            other = "moshpit-sgd" if plan.mode == "auto" else "auto"
+        if error.code == "incompatible" and settings.leaves_mode_open and course.step == 0:
+            other = "moshpit-sgd" if course.plan.mode == "auto" else "auto"
             with contextlib.suppress(Error):
                 return Peer.meet(invite, settings.new_plan(model, other), on_wait=_tell,
                                  **settings.peer_options)
@@ -91,16 +119,3 @@ def _start(plan: RunPlan, step: int, options: dict[str, Any]) -> Peer:
     if "advertise" not in options:
         options = {"listen": "0.0.0.0:0", **options}
     return Peer.start_run(plan, step, **options)
-
-
-def _check_is_of_the_run(folder: OwnFolder, checkpoint: Checkpoint, peer: Peer) -> None:
-    """Otherwise the folder would mix the checkpoints of two runs."""
-    try:
-        folder.plan_to_resume(checkpoint, peer.plan)
-        if checkpoint.step > peer.snapshot().step:
-            raise Error("invalid_argument", f"The checkpoint in {folder.path} is ahead of the run: "
-                                            "resume from it without an invite, or pass another "
-                                            "folder as `checkpoints`.")
-    except Error:
-        peer.leave()
-        raise

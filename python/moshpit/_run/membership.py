@@ -2,24 +2,31 @@
 
 import contextlib
 import math
+import secrets
 import sys
 import time
 import weakref
 from typing import Any, Optional
 
+import torch
+
 from moshpit import Error
 from moshpit._base import log
 from moshpit._base.log import logger
 from moshpit._data.batches import BatchWatch
+from moshpit._data.feed import FeedTerms
 from moshpit._folder.own_folder import OwnFolder
 from moshpit._moshpit import Checkpoint, Peer, StepReport, Trainer
-from moshpit._run.arrival import arrive
+from moshpit._run.arrival import arrive, course_from
 from moshpit._run.monitor import Monitor
+from moshpit._run.saver import Saver, restore
 from moshpit._run.settings import RunSettings, steps_per_period
 from moshpit._step.ranks import Ranks
 from moshpit._step.relay import Relay
 from moshpit._step.stepped_model import SteppedModel
 from moshpit.shared_folder import SharedFolder
+
+_SEEDS = 2**30  # with the rank added, still a seed that NumPy takes
 
 
 def _shares_of(uses: list[dict[str, float]], prefix: str) -> dict[str, float]:
@@ -33,10 +40,12 @@ class Membership:
     trainer: Trainer
 
     def __init__(self, settings: RunSettings, model: SteppedModel, ranks: Ranks,
-                 checkpoint_every: float) -> None:
+                 checkpoint_every: Optional[float]) -> None:
         self.is_starting = False  # and has nothing to save yet
         self.is_complete = False  # this peer has the model that the run ended with
+        self.saved_loop = b""
         self._settings = settings
+        self._saver: Optional[Saver] = None
         self._checkpoint_every = checkpoint_every
         me = weakref.proxy(self)  # the garbage collector cannot see through a Trainer
         self._relay: Any = Relay(model, ranks, lambda: me.steps_done(), lambda: me.interrupt())
@@ -57,12 +66,26 @@ class Membership:
         finally:
             self.is_starting = False
 
+    def owns_checkpoint(self) -> bool:
+        """In a shared folder, only one machine may go on with the data of the one that saved."""
+        return not self._folder or self.peer.started_the_run
+
+    def feed_terms(self, batch_size: float) -> FeedTerms:
+        assert self._monitor is not None
+        plan, peers = self.peer.plan, self._monitor.peers()
+        per_step, fleet = batch_size * peers, f", if {peers} such machine(s) train throughout"
+        if plan.mode == "collective":
+            per_step, fleet = max(plan.target_batch, batch_size), ""
+        seed, is_first = secrets.randbelow(_SEEDS), self.peer.started_the_run
+        return FeedTerms(seed, torch.initial_seed() if is_first else seed, plan.seed, is_first,
+                         0 if plan.period_time else per_step * self._settings.steps, fleet)
+
     def steps_done(self) -> int:
         """Returns the run's position in optimizer steps. The last period may be a short one."""
         done = round(self.trainer.progress() * self._steps_of_whole_periods)
         return self._settings.steps if self.is_complete else min(done, self._settings.steps)
 
-    def step(self, samples: float, watch: BatchWatch) -> None:
+    def step(self, samples: float, watch: BatchWatch, compares_batches: bool) -> None:
         assert self._monitor is not None
         if (loss := watch.take_loss(may_wait=False)) is not None:
             self._loss = loss
@@ -75,14 +98,12 @@ class Membership:
         # Applying an average has synchronized the device anyway.
         if (loss := watch.take_loss(may_wait=bool(reports))) is not None:
             self._loss = loss
-        if digest := watch.take_digest(may_wait=bool(reports)):
+        if compares_batches and (digest := watch.take_digest(may_wait=bool(reports))):
             self._digest = digest
             self.peer.publish_data_digest(digest)
         self._warn_of_same_batches()
-        if self._folder:
-            self._folder.keep(self.trainer, self._checkpoint_every)
-        if self._own:
-            self._own.keep(self.trainer, self._checkpoint_every)
+        if self._saver and not self.peer.has_left():
+            self._saver.keep(self.trainer, self.steps_done())
 
     def finish_if_due(self) -> None:
         """Makes the run's last averaging steps, after which all peers hold the same model."""
@@ -94,15 +115,17 @@ class Membership:
             self._note(self.trainer.end_period())
         self._monitor.look_up_members()
         self._warn_of_same_batches()
-        if self._folder:
-            self._finish_in(self._folder)
-        else:
-            self.trainer.finish()
-        if self._own:
-            self._own.close(self.trainer)
+        self._finish()
         self._monitor.stop()
         self.is_complete = True
         logger.info("The run is complete after %d steps.", self._settings.steps)
+        self._save_last()
+        if self._own:
+            self._own.close()
+
+    def _save_last(self) -> None:
+        if self._saver:
+            self._saver.save_last(self.trainer, self.steps_done(), self.is_complete)
 
     def _serve_late_peers(self) -> None:
         """A peer on a slow link gets the final model after the others, and only while they stay."""
@@ -121,25 +144,29 @@ class Membership:
         if hasattr(self, "peer"):
             self.peer.leave()
 
-    def leave(self, save: bool) -> None:
+    def leave(self, no_save_because: str) -> None:
         is_unfinished = hasattr(self, "trainer") and not self.is_complete
+        saves = is_unfinished and not no_save_because
         try:
-            if is_unfinished and save:
+            if saves:
                 if self.peer.plan.mode != "auto":  # where a step can be a whole download
                     self.trainer.wait_for_step()
                 logger.info("Leaving the run at step %d of %d.", self.steps_done(),
                             self._settings.steps)
-            elif is_unfinished and (self._folder or self._own):
-                logger.warning("Leaving the run without a checkpoint, because a step or a rank has "
-                               "failed. The folder keeps its last one.")
+            elif is_unfinished and self._saver:
+                logger.warning("Leaving the run without a checkpoint, because %s. The folder keeps "
+                               "its last one.", no_save_because)
+                self._saver.wait()
             if not self._folder:  # which has the final model
                 self._serve_late_peers()
             if self._folder:
-                self._folder.leave(self.trainer if is_unfinished and save else None)
-            if self._own:
+                self._folder._leave(self._save_last if saves else None)
+            elif saves:
                 self.interrupt()  # first, so that the other peers do not wait during the save
-                self._own.close(self.trainer if is_unfinished and save else None)
+                self._save_last()
         finally:
+            if self._own:
+                self._own.close()
             if self._monitor:
                 self._monitor.stop()
             self.interrupt()
@@ -176,6 +203,9 @@ class Membership:
             logger.info("Live page: %s", self.peer.serve_page(self._settings.page))
         self._monitor = Monitor(self.peer)
         self.trainer = Trainer(self.peer, self._relay, checkpoint, timeout)
+        self.saved_loop = restore(checkpoint, self._relay) if checkpoint else b""
+        if not checkpoint or checkpoint.step < plan.steps:  # a complete run's folder stays as it is
+            self._saver = self._new_saver()
         self._monitor.is_starting, self._monitor.waits_since = False, None
         self._monitor.look_up_members()
         if self.trainer.has_state():
@@ -183,12 +213,22 @@ class Membership:
                         self._settings.steps, plan.mode, self.peer.id[:8])
         self._began = time.monotonic()
 
-    def _finish_in(self, folder: SharedFolder) -> None:
+    def _new_saver(self) -> Optional[Saver]:
+        folder, own, peer, every = self._folder, self._own, self.peer, self._checkpoint_every
+        if folder:
+            return Saver(self._relay, every, folder.folder, folder._writer(peer.run),
+                         lambda: folder._is_its_turn(peer))
+        return Saver(self._relay, every, own.path, own.write, lambda: True) if own else None
+
+    def _finish(self) -> None:
         """A peer that was busy until the others had left takes the final model from the folder."""
         try:
-            folder.finish(self.trainer)
+            self.trainer.finish()
         except Error as error:
-            final = folder.final_checkpoint() if error.code == "unreachable" else None
+            if not (self._folder and self._saver) or error.code != "unreachable":
+                raise
+            self._saver.wait()
+            final = self._folder.final_checkpoint()
             if final is None:
                 raise
             del self.trainer
@@ -197,9 +237,10 @@ class Membership:
     def _open_peer(self) -> Optional[Checkpoint]:
         settings = self._settings
         if settings.folder:
-            plan = settings.new_plan(self._relay)
             self._folder = SharedFolder(settings.folder)
-            self.peer, checkpoint = self._folder.take_part(plan, **settings.peer_options)
+            self.peer, checkpoint = self._folder._enter(
+                lambda last: course_from(last, settings, self._relay), settings.steps,
+                dict(settings.peer_options))
             return checkpoint
         if settings.checkpoints:
             self._own = OwnFolder(settings.checkpoints)
@@ -217,4 +258,4 @@ class Membership:
             self._digest = 0
             log.warn(f"Peer {twin[:8]} began with the same batches as this one, so the two repeat "
                      "each other's work. Use DataLoader(sampler=optimizer.sampler(data)), or seed "
-                     "the data with optimizer.seed.")
+                     "the data with optimizer.seed. A stream can be shuffled with that seed.")

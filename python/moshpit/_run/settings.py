@@ -10,9 +10,10 @@ from moshpit._base.arguments import whole_number
 from moshpit._moshpit import (
     PeerOptions,
     RunPlan,
+    _find_invite,
     _for_slow_links,
     _invite_in,
-    _typed_path,
+    _optimizer_steps_at,
     plan_for,
     steps_for,
 )
@@ -20,12 +21,13 @@ from moshpit._moshpit import (
 RunArgument = Union[str, "os.PathLike[str]", None]
 
 _INVITE = re.compile(r"moshpit\d+:", re.IGNORECASE)
-_INVITE_FILE_LIMIT = 8192  # several times the longest invite
 _ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
 
 # A script that sets any other field of the plan has chosen how to average, and gets no auto mode.
 _FIELDS_OF_ANY_MODE = {"min_peers", "members_to_begin", "model", "settings", "seed", "frozen",
                        "grid", "largest_group", "outlier_factor", "weight_limit"}
+_AVERAGING = ("rounds", "period", "period_time", "fragments", "merge", "codec", "state_codec",
+              "state_every", "target_batch", "slow_momentum", "outer_lr", "outer_momentum")
 
 
 class RunSettings:
@@ -64,6 +66,21 @@ class RunSettings:
         plan.steps = steps_for(plan, self.steps)
         return plan
 
+    def plan_after(self, saved: RunPlan, model: Any) -> RunPlan:
+        """A script that says nothing about averaging goes on as the checkpoint's run did."""
+        inherits = "mode" not in self._fields and saved.mode != "auto" and (
+            self.leaves_mode_open or saved.mode != "moshpit-sgd")
+        if not inherits:
+            return self.new_plan(model)
+        kept = {name: getattr(saved, name) for name in _AVERAGING}
+        if not self._fields.keys() & {"period", "fragments"}:
+            kept["overlap"] = saved.overlap
+        if "outer_rate" in self._fields:
+            del kept["outer_lr"]
+        plan = plan_for(model, saved.mode, **{**kept, **self._fields})
+        plan.steps = steps_for(plan, self.steps)
+        return plan
+
     def check(self, plan: RunPlan) -> None:
         """Compares the arguments with the plan of the run, which its first peer has chosen."""
         if plan.mode != self._fields.get("mode", plan.mode):
@@ -86,6 +103,14 @@ class RunSettings:
         return f"use the same arguments on all machines, or {new_run} to start another run."
 
 
+def copy_of(plan: RunPlan, **changes: Any) -> RunPlan:
+    copy = RunPlan()
+    for name in vars(RunPlan):
+        if _is_field(RunPlan, name):
+            setattr(copy, name, changes.get(name, getattr(plan, name)))
+    return copy
+
+
 def steps_per_period(plan: RunPlan) -> int:
     return 1 if plan.mode == "collective" or plan.period_time else plan.period
 
@@ -97,16 +122,13 @@ def _is_field(kind: type, name: str) -> bool:
 def _length_of(plan: RunPlan) -> str:
     if plan.steps == 0:
         return "no end"
-    periods = (plan.steps - 1) // plan.fragments
-    if plan.mode in ("collective", "outer") and plan.fragments == 1:
-        periods -= periods // plan.state_every
-    period = steps_per_period(plan)
-    return f"{'up to ' if period > 1 else ''}{periods * period} steps"
+    steps = _optimizer_steps_at(plan, plan.steps - 1)
+    return f"{'up to ' if steps_per_period(plan) > 1 else ''}{steps} steps"
 
 
 def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
     if run is None or run == "":
-        return _invite_of_environment(), None
+        return _find_invite(), None
     text = os.fspath(run)
     if _INVITE.search(text):  # also a damaged one: a password must not become a folder's name
         return _invite_in(os.fsencode(text)), None
@@ -118,29 +140,3 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
         log.warn(f"MOSHPIT_INVITE is ignored, because run='{text}' names a folder. Mount that "
                  "folder on all machines, or leave out `run` to join by the invite.")
     return None, text
-
-
-def _invite_of_environment() -> Optional[str]:
-    if file := _variable("MOSHPIT_INVITE_FILE"):
-        if re.search(r"moshpit\d+:", file):  # the message must not repeat it
-            raise Error("invalid_argument", "MOSHPIT_INVITE_FILE holds an invite instead of a "
-                                            "file name: put it into MOSHPIT_INVITE.")
-        try:
-            with _typed_path(file).open("rb") as stream:
-                source, text = file, stream.read(_INVITE_FILE_LIMIT)
-        except OSError as error:
-            raise Error("invalid_argument", f"Cannot read the invite file {file} "
-                        f"({error.strerror}): correct MOSHPIT_INVITE_FILE.") from error
-    elif variable := _variable("MOSHPIT_INVITE"):
-        source, text = "MOSHPIT_INVITE", os.fsencode(variable)
-    else:
-        return None
-    try:
-        return _invite_in(text)
-    except Error as error:
-        raise Error(error.code, f"{source}: {error}") from None
-
-
-def _variable(name: str) -> str:
-    """An env file leaves quotes and line ends in its values."""
-    return os.environ.get(name, "").strip(" \t\r\n\"'")

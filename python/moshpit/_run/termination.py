@@ -1,40 +1,50 @@
-"""Termination: turns SIGTERM into a request that the training loop serves between two steps."""
+"""Termination: turns a signal into a request that the training loop serves between two steps."""
 
 import contextlib
 import os
 import signal
 import socket
 import threading
+import time
+from collections.abc import Iterator
 from types import FrameType
 from typing import Any, Callable, Optional
 
 # Spot instances get 30 s or more. A step that has not ended by then waits for the network, or the
 # script is evaluating.
 GRACE = 5.0
+_GRACE_AT_A_TERMINAL = 0.3
 # It wakes the main thread when the time is up. Unlike a second SIGTERM, it is harmless if late.
-_REMINDER = signal.SIGCHLD
+_REMINDER = signal.SIGURG
 
 
 class Termination:
     """Python runs a handler only while the main thread runs Python code, and a Trainer may be
     waiting in C++. So a thread hears of the signal too, through the wakeup socket.
+
+    A script that handles SIGINT or SIGHUP itself keeps that signal.
     """
 
-    def __init__(self, interrupt: Callable[[], None], stop_now: Callable[[], None]) -> None:
-        """If nobody has called close() GRACE seconds after the signal, another thread calls
-        interrupt(), and then the main thread calls stop_now(). That repeats until close().
+    def __init__(self, interrupt: Callable[[], None], stop_now: Callable[[], None],
+                 has_ranks: bool) -> None:
+        """If nobody has called close() soon after the signal, another thread calls interrupt(), and
+        then the main thread calls stop_now(). That repeats until close().
         """
-        self.is_requested = False
+        self.number = 0  # of the first signal
         self._interrupt = interrupt
         self._stop_now = stop_now
-        self._is_overdue = False
+        self._requested_at: Optional[float] = None
         self._closed = threading.Event()
-        self._before: Any = None
+        self._before: dict[int, Any] = {}
         self._wakeup: Optional[socket.socket] = None
-        is_main = threading.current_thread() is threading.main_thread()
-        if not is_main or signal.getsignal(signal.SIGTERM) in (signal.SIG_IGN, None):
+        if not _is_main_thread():
             return
-        self._before = signal.signal(signal.SIGTERM, self._handle)
+        if signal.getsignal(signal.SIGTERM) not in (signal.SIG_IGN, None):
+            self._take(signal.SIGTERM)
+        if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL:
+            self._take(signal.SIGHUP)
+        if has_ranks and _has_plain_ctrl_c():  # they can save only together
+            self._take(signal.SIGINT)
         self._wakeup, listener = socket.socketpair()
         self._wakeup.setblocking(False)
         of_asyncio = signal.set_wakeup_fd(self._wakeup.fileno(), warn_on_full_buffer=False)
@@ -43,51 +53,93 @@ class Termination:
         threading.Thread(target=self._watch, args=(listener,), daemon=True).start()
         _installed.add(self)
 
+    @property
+    def is_requested(self) -> bool:
+        return self.number != 0
+
+    def is_overdue(self) -> bool:
+        return self._requested_at is not None and time.monotonic() - self._requested_at >= GRACE
+
+    @contextlib.contextmanager
+    def holding_ctrl_c(self) -> Iterator[None]:
+        """Elsewhere it raises KeyboardInterrupt at once, which leaves the model whole."""
+        if self._wakeup is None or not _is_main_thread() or not _has_plain_ctrl_c():
+            yield
+            return
+        self._take(signal.SIGINT)
+        try:
+            yield
+        finally:
+            signal.signal(signal.SIGINT, self._before.pop(signal.SIGINT))
+
     def close(self) -> None:
         self._closed.set()
-        if self._wakeup is None or threading.current_thread() is not threading.main_thread():
+        if self._wakeup is None or not _is_main_thread():
             return
         _installed.discard(self)
-        if signal.getsignal(signal.SIGTERM) == self._handle:
-            signal.signal(signal.SIGTERM, self._before)
+        for number, before in self._before.items():
+            if signal.getsignal(number) == self._handle:
+                signal.signal(number, before)
         of_somebody_else = signal.set_wakeup_fd(-1)
         if of_somebody_else != self._wakeup.fileno():
             signal.set_wakeup_fd(of_somebody_else)
         self._wakeup.close()
         self._wakeup = None
 
-    def pass_on(self) -> None:
-        """Calls the script's own handler. Without one, it exits with the status of SIGTERM."""
-        if callable(self._before):
-            self._before(signal.SIGTERM, None)
-        else:
-            raise SystemExit(128 + signal.SIGTERM)
+    def ends_the_script(self) -> bool:
+        return self.number == signal.SIGINT or not callable(self._before.get(self.number))
 
-    def _handle(self, _number: int, _frame: Optional[FrameType]) -> None:
-        if self._closed.is_set():  # a later handler calls the one that it has replaced
-            self.pass_on()
-            return
-        self.is_requested = True
-        # A DataLoader's workers get the signal too, and its handler would raise during the save.
-        signal.signal(_REMINDER, self._remind)
-        if self._wakeup is not None:
+    def pass_on(self, number: int) -> None:
+        """Calls the script's own handler. Without one, it exits with the status of the signal."""
+        if number == signal.SIGINT:
+            raise KeyboardInterrupt
+        if not callable(before := self._before.get(number)):
+            raise SystemExit(128 + number)
+        before(number, None)
+
+    def _take(self, number: int) -> None:
+        self._before.setdefault(number, signal.signal(number, self._handle))
+
+    def _handle(self, number: int, _frame: Optional[FrameType]) -> None:
+        if number == _REMINDER:
+            if not self._closed.is_set():
+                self._stop_now()
+        elif self._closed.is_set():  # a later handler calls the one that it has replaced
+            self.pass_on(number)
+        elif self._wakeup is not None:
+            self.number = self.number or number
+            self._take(_REMINDER)
+            if number != signal.SIGINT:
+                _ignore_dying_workers()
             with contextlib.suppress(OSError):
-                self._wakeup.send(bytes([signal.SIGTERM]))
-
-    def _remind(self, _number: int, _frame: Optional[FrameType]) -> None:
-        if self._is_overdue and not self._closed.is_set():
-            self._stop_now()
+                self._wakeup.send(bytes([number]))
 
     def _watch(self, listener: socket.socket) -> None:
         with listener:
-            while signal.SIGTERM not in (numbers := listener.recv(64)):
-                if not numbers:
+            while not self.number:
+                if not (numbers := listener.recv(64)):
                     return
-            self.is_requested = True
-            while not self._closed.wait(GRACE):
-                self._is_overdue = True
+                if ours := [one for one in numbers if one in self._before]:
+                    self.number = self.number or ours[0]
+            self._requested_at = time.monotonic()
+            while not self._closed.wait(
+                    GRACE if self.number == signal.SIGTERM else _GRACE_AT_A_TERMINAL):
                 self._interrupt()
                 signal.pthread_kill(threading.main_thread().ident or 0, _REMINDER)
+
+
+def _is_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
+
+
+def _has_plain_ctrl_c() -> bool:
+    return signal.getsignal(signal.SIGINT) is signal.default_int_handler
+
+
+def _ignore_dying_workers() -> None:
+    """A DataLoader's workers get the signal too, and its handler would raise during the exit."""
+    if getattr(signal.getsignal(signal.SIGCHLD), "__module__", "").startswith("torch."):
+        signal.signal(signal.SIGCHLD, lambda *_: None)
 
 
 _installed: set[Termination] = set()

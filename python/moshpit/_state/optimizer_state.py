@@ -1,11 +1,8 @@
 """What a TorchModel needs of an optimizer: its step, its state by name, and its settings."""
 
-import gc
 import hashlib
 import inspect
 import numbers
-import sys
-import types
 from typing import Any, Callable, NamedTuple, Optional
 
 import torch
@@ -13,6 +10,7 @@ from torch import Tensor
 from torch.optim import Optimizer
 
 from moshpit import Error
+from moshpit._base.patches import replace_step
 from moshpit._state.layout import OPTIMIZER, Entry
 from moshpit._state.optimizer_list import members_of, name_of
 from moshpit._state.tensors import as_real, entry_for
@@ -71,18 +69,8 @@ class WrappedOptimizer:
 
     def replace_step(self, step: Callable[..., object]) -> None:
         """Makes optimizer.step() call `step`, which then sees only whole, unscaled gradients."""
-        inner: Any = self.inner
-        is_first = self._own_step is None
-        self._own_step = self._own_step or inner.step
-        # Schedulers mark the step that they have seen, and warn if the mark disappears.
-        for mark in ("_wrapped_by_lr_sched", "_with_counter"):
-            if hasattr(inner.step, mark):
-                setattr(step, mark, True)
-        inner.step = types.MethodType(step, inner)
-        # Without this, GradScaler leaves unscaling and skipping to a fused optimizer's kernel.
-        inner._step_supports_amp_scaling = False
-        if is_first:
-            _update_accelerate(inner)
+        self._own_step = self._own_step or self.inner.step
+        replace_step(self.inner, step)
 
     def scales_in_step(self) -> bool:
         """Whether step() is Accelerate's, which unscales the gradients and skips an overflow."""
@@ -248,18 +236,6 @@ def _sparse_zeros(parameter: Tensor) -> Tensor:
 
 def is_a(value: object, class_name: str) -> bool:
     return any(kind.__name__ == class_name for kind in type(value).__mro__)
-
-
-def _update_accelerate(optimizer: Optimizer) -> None:
-    """With fp16, Accelerate keeps the step that prepare() saw, and would bypass the Trainer."""
-    accelerate: Any = sys.modules.get("accelerate.optimizer")
-    # Nothing leads from an optimizer to its wrapper.
-    for one in gc.get_objects() if accelerate else ():
-        is_wrapper = issubclass(type(one), accelerate.AcceleratedOptimizer)
-        if is_wrapper and vars(one).get("optimizer") is optimizer and one.scaler is not None:
-            one._optimizer_original_step_method = optimizer.step
-            one._optimizer_patched_step_method = accelerate.patch_optimizer_step(
-                one, optimizer.step)
 
 
 def _settings_of(group: dict[str, Any]) -> str:

@@ -72,6 +72,12 @@ class Ranks:
         dist.all_reduce(total, group=self._group)
         return total.tolist()
 
+    def gather(self, value: T) -> list[T]:
+        values = [value] * self.count
+        if self.count > 1:
+            dist.all_gather_object(values, value, self._group)
+        return values
+
     def _follow(self, model: object) -> Any:
         failure: Optional[Error] = None
         while True:

@@ -41,6 +41,12 @@ class Relay:
     def store_range(self, part: str, begin: int, end: int) -> None:
         self._call("store_range", part, begin, end)
 
+    def loop_state(self) -> Any:
+        return self._call("loop_state")
+
+    def copy_unshared_moments(self, to_optimizer: bool) -> None:
+        self._call("copy_unshared_moments", to_optimizer)
+
     def _locate_parameters(self) -> Any:
         return self._call("locate_parameters")
 

@@ -1,16 +1,20 @@
 """Schedule: steps learning rate schedulers by the run's step instead of this machine's batches."""
 
 import warnings
-from typing import Any, Callable
+from typing import Any, Optional
 
 from torch.optim.lr_scheduler import ReduceLROnPlateau
 
 from moshpit import Error
+from moshpit._base.patches import Patches
 from moshpit._state.optimizer_state import is_a
 
 
 class Schedule:
-    def __init__(self) -> None:
+    def __init__(self, patches: Patches) -> None:
+        self.patches = patches
+        self.is_over = False
+        self.pace = 1.0  # steps of the script that one of the run stands for
         self._steppers: list[_Stepper] = []
         self._step = 0
         self.own_steps = 0  # this machine's calls of optimizer.step()
@@ -31,7 +35,7 @@ class Schedule:
         if any(stepper.scheduler is scheduler for stepper in self._steppers):
             raise Error("invalid_argument", "This scheduler follows the run already: pass it "
                                             "either as scheduler= or to follow().")
-        self._steppers.append(_Stepper(scheduler, every, times, lambda: self.own_steps))
+        self._steppers.append(_Stepper(scheduler, every, times, self))
         self._steppers[-1].advance_to(self._step)
 
     def advance_to(self, step: int) -> None:
@@ -44,8 +48,7 @@ class Schedule:
 class _Stepper:
     """Takes a scheduler over, so that calls of its step() in the training loop do nothing."""
 
-    def __init__(self, scheduler: Any, every: int, times: int,
-                 own_steps: Callable[[], int]) -> None:
+    def __init__(self, scheduler: Any, every: int, times: int, schedule: Schedule) -> None:
         if isinstance(scheduler, ReduceLROnPlateau):
             raise Error("invalid_argument", "ReduceLROnPlateau depends on each machine's own loss, "
                                             "so peers would use different learning rates: use a "
@@ -56,19 +59,18 @@ class _Stepper:
                                             "one: lambda inner: CosineAnnealingLR(inner, steps).")
         self.scheduler = scheduler
         self._every, self._times = every, times
-        self._own_steps = own_steps
-        self._called_at = own_steps()
+        self._schedule = schedule
+        self._added_at = schedule.own_steps
+        self._called_at: Optional[int] = None
         self.at = max(getattr(scheduler, "last_epoch", 0), 0)
         self._has_stepped = False
-        own_type: Any = getattr(scheduler, "_own_type", type(scheduler))
-        self._step: Callable[[Any], object] = own_type.step
-        # An attribute of the object would end up in its state_dict().
-        scheduler.__class__ = type(own_type.__name__, (own_type,), {
-            "step": lambda *_, **__: self._check_pace(), "load_state_dict": lambda *_: None,
-            "_own_type": own_type})
+        self._step = type(scheduler).step
+        schedule.patches.override(
+            scheduler, step=lambda *each, **named: self._called(*each, **named),
+            load_state_dict=lambda *_: None)
 
     def due_at(self, step: int) -> int:
-        return step // self._every * self._times
+        return int(step * self._schedule.pace) // self._every * self._times
 
     def advance_to(self, step: int) -> None:
         """Makes every step on the way, because many schedulers build on their previous value."""
@@ -82,10 +84,17 @@ class _Stepper:
             self._step(self.scheduler)
             self.at += 1
 
-    def _check_pace(self) -> None:
+    def _called(self, *arguments: Any, **named: Any) -> None:
+        """After the run, only a call that belongs to the loop's last step is still ignored."""
+        now, before = self._schedule.own_steps, self._called_at
+        self._called_at = now
+        if not self._schedule.is_over:
+            self._check_pace(now - (self._added_at if before is None else before))
+        elif before == now or (before is None and now - self._added_at > self._every):
+            self._step(*arguments, **named)
+
+    def _check_pace(self, steps: int) -> None:
         """The script's own calls show whether the scheduler counts what we take it to count."""
-        now = self._own_steps()
-        steps, self._called_at = now - self._called_at, now
         if steps >= 2 * self._every:
             raise Error("invalid_argument", f"The script steps its scheduler once in {steps} "
                                             f"optimizer steps, but moshpit once in {self._every}, "

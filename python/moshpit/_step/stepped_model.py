@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterable
-from typing import Any, NamedTuple, Optional
+from typing import Any, Callable, NamedTuple, Optional
 
 import torch
 from torch import Tensor
@@ -14,13 +14,15 @@ from moshpit._base import log
 from moshpit._base.arguments import positive_number
 from moshpit._state.frozen import sample_of
 from moshpit._state.gradients import fetch_gradient
+from moshpit._state.layout import OPTIMIZER, Entry
 from moshpit._state.optimizer_list import members_of
 from moshpit._state.optimizer_state import is_a
 from moshpit._state.shards import gathered, is_sharded
-from moshpit._state.tensors import as_real, is_on_host, locations_of
+from moshpit._state.tensors import Vector, as_real, assign, is_on_host, locations_of
 from moshpit._step.clipping import Gradients
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
+from moshpit._step.warm_up import WarmUp
 from moshpit.torch_model import TorchModel
 
 
@@ -29,6 +31,7 @@ class SteppedOptions(NamedTuple):
     max_grad_norm: Optional[float]
     average_moments: bool
     also_average: Iterable[str]
+    loop_state: Callable[[], bytes]
 
 
 class SteppedModel(TorchModel):
@@ -36,6 +39,8 @@ class SteppedModel(TorchModel):
         super().__init__(module, optimizer, options.average_moments,
                          also_average=options.also_average)
         self.zeroed_batches = 0
+        self.loop_state = options.loop_state
+        self.warm_up = WarmUp(optimizer)
         self.is_whole = True  # each rank holds all values
         self._schedule = options.schedule
         self._max_grad_norm = options.max_grad_norm
@@ -68,7 +73,29 @@ class SteppedModel(TorchModel):
         self._schedule.advance_to(earlier_steps)
         if self._max_grad_norm is not None:
             (checked or self.own_gradients()).clip(self._max_grad_norm)
-        self._step_optimizer(self._trained)
+        with self.warm_up.step_after(earlier_steps):
+            self._step_optimizer(self._trained)
+
+    def moments(self) -> list[Entry]:
+        """Returns the optimizer state in the order of a checkpoint's section "optimizer"."""
+        return sorted((one for one in self._entries if one.kind == OPTIMIZER),
+                      key=lambda one: one.name)
+
+    def unshared_moments(self) -> Vector:
+        """Those that the Trainer does not know of: Adam's, in moshpit-sgd mode with fragments."""
+        if "unshared" not in self._vectors:
+            self._vectors["unshared"] = Vector([] if self._average_moments else self.moments())
+        return self._vectors["unshared"]
+
+    @torch.no_grad()
+    def copy_unshared_moments(self, to_optimizer: bool) -> None:
+        views = self.unshared_moments().views
+        state = self._wrapped.state(self._parameters())
+        for name, view in views.items():
+            if to_optimizer:
+                assign(state[name], self._values_to_store(view))
+            else:
+                self._fetch_tensor("optimizer_state", state[name], view)
 
     def locate_parameters(self) -> bytes:
         """For TrainedModel::parameters_in_place. It saves auto mode two copies."""

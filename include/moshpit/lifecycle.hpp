@@ -1,0 +1,80 @@
+// The life of a run on one machine: whether it starts, joins or resumes the run, and when it saves.
+//
+//   course = decide({wanted, steps, invite, &checkpoint});
+//   peer = Peer::start_run(course.plan, options, course.step), or meet(), as course.action says;
+//   fit_checkpoint(checkpoint, peer, steps, folder);
+//   trainer = Trainer::resume(peer, model, checkpoint);
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "moshpit/checkpoint.hpp"
+#include "moshpit/invite.hpp"
+#include "moshpit/peer.hpp"
+#include "moshpit/result.hpp"
+
+namespace moshpit {
+
+struct Circumstances {
+  RunPlan wanted;  // or that of the live run
+  // What was passed to steps_for(), if the run may end within a period. Otherwise 0.
+  std::uint64_t optimizer_steps = 0;
+  std::optional<Invite> invite{};
+  const Checkpoint* checkpoint = nullptr;    // this machine's newest
+  std::optional<std::uint64_t> live_step{};  // of the run, once this machine is in it
+};
+
+struct Course {
+  enum class Action : std::uint8_t {
+    start,     // Peer::start_run(), from the checkpoint if there is one
+    meet,      // meet() with the plan and the step: the machines agree on who starts
+    join,      // the live run, whose plan counts
+    finished,  // the checkpoint has all the steps that are wanted
+  };
+  Action action = Action::start;
+  RunPlan plan;
+  std::uint64_t step = 0;  // of the checkpoint, as this plan counts
+  bool overtakes = true;   // for Arrival
+  std::string reason{};    // one line for the log, with all that changes
+  bool has_changes = false;
+};
+
+// Pure. A stopped run may change everything but its model and its mode. Errors: incompatible, and
+// ErrorCause::checkpoint_ahead.
+Result<Course> decide(const Circumstances& circumstances);
+
+// Converts the checkpoint to the plan of the peer's run. If that lowers its step, it replaces the
+// files of greater steps in `folder`, unless that is empty. Errors: as decide(), and io.
+Result<void> fit_checkpoint(Checkpoint& checkpoint, const Peer& peer, std::uint64_t optimizer_steps,
+                            const std::string& folder);
+
+// The inverse of steps_for(): the optimizer steps behind so many averaging steps.
+std::uint64_t optimizer_steps_at(const RunPlan& plan, std::uint64_t step);
+
+// The invite in `file`, or else in the file $MOSHPIT_INVITE_FILE, or else in $MOSHPIT_INVITE.
+Result<std::optional<Invite>> find_invite(const std::string& file = "");
+
+// When the next checkpoint is due. Pure; times count from the beginning of training.
+class CheckpointPolicy {
+ public:
+  // By default a minute, or as long as keeps checkpoints below 2 % of the training thread's time.
+  explicit CheckpointPolicy(std::optional<Duration> interval = {});
+
+  bool is_due(Duration now) const { return !is_saving_ && now >= ended_ + pause(); }
+  // `stalled`: for how long training stood still.
+  void save_began(Duration stalled);
+  // Also if it has failed, or another peer has saved instead.
+  void save_ended(Duration now);
+
+ private:
+  Duration pause() const;
+
+  std::optional<Duration> interval_;
+  Duration stalled_{0};
+  Duration ended_{0};
+  bool is_saving_ = false;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,99 @@
+// moshpit/lifecycle.hpp in Python, and the parts of a checkpoint. All of it is for the package.
+#include "moshpit/lifecycle.hpp"
+
+#include <array>
+#include <pybind11/stl/filesystem.h>
+
+#include "python/conversions.hpp"
+#include "python/module.hpp"
+
+namespace moshpit {
+namespace {
+
+Course decide_for(const RunPlan& wanted, std::uint64_t steps,
+                  const std::optional<std::string>& invite, const Checkpoint* checkpoint) {
+  Circumstances circumstances{wanted, steps, {}, checkpoint};
+  if (invite) circumstances.invite = value_or_raise(Invite::parse(*invite));
+  return value_or_raise(decide(circumstances));
+}
+
+void fit_to_peer(Checkpoint& checkpoint, const PythonPeer& peer, std::uint64_t steps,
+                 const std::optional<std::filesystem::path>& folder) {
+  const auto fitted = [&] {
+    const Unlocked others_run;
+    return fit_checkpoint(checkpoint, peer, steps, folder.value_or("").string());
+  }();
+  if (!fitted) raise(fitted.error());
+}
+
+// Views, which keep the checkpoint alive.
+py::dict sections_of(const py::object& checkpoint) {
+  py::dict sections;
+  for (const auto& [name, values] : checkpoint.cast<const Checkpoint&>().sections) {
+    sections[py::str(name)] = py::array_t<float>(std::ssize(values), values.data(), checkpoint);
+  }
+  return sections;
+}
+
+// Its sections are zeros.
+Checkpoint resized(const Checkpoint& old, const RunPlan& plan, std::size_t parameters,
+                   const std::map<std::string, std::size_t>& sizes) {
+  Checkpoint checkpoint{plan, old.run, old.step, old.local_steps, {}, old.notes};
+  for (auto& [name, value] : checkpoint.notes) {
+    if (name == "parameters") value = std::to_string(parameters);
+  }
+  for (const auto& [name, size] : sizes)
+    checkpoint.sections.push_back({name, std::vector<float>(size)});
+  return checkpoint;
+}
+
+void add_course(py::module_& module) {
+  static constexpr std::array actions{"start", "meet", "join", "finished"};
+  py::class_<Course>(module, "_Course")
+      .def_property_readonly(
+          "action",
+          [](const Course& one) { return actions.at(static_cast<std::size_t>(one.action)); })
+      .def_readonly("plan", &Course::plan)
+      .def_readonly("step", &Course::step)
+      .def_readonly("overtakes", &Course::overtakes)
+      .def_readonly("reason", &Course::reason)
+      .def_readonly("has_changes", &Course::has_changes);
+  module.def("_decide", &decide_for);
+  module.def("_fit_checkpoint", &fit_to_peer);
+  module.def("_optimizer_steps_at", &optimizer_steps_at);
+  module.def("_find_invite", [] {
+    const auto invite = value_or_raise(find_invite());
+    return invite ? std::optional(invite->text()) : std::nullopt;
+  });
+}
+
+void add_bulletins(py::module_& module) {
+  module.def("_post_bulletin", [](PythonPeer& peer, const py::bytes& bytes) {
+    if (const auto posted = peer.post_bulletin(bytes); !posted) raise(posted.error());
+  });
+  module.def("_bulletins", [](const PythonPeer& peer) {
+    const auto heard = [&] {
+      const Unlocked others_run;
+      return peer.bulletins();
+    }();
+    py::dict all;
+    for (const auto& [id, bytes] : heard) all[py::cast(id)] = py::bytes(bytes);
+    return all;
+  });
+}
+
+}  // namespace
+
+void add_lifecycle(py::module_& module) {
+  add_course(module);
+  add_bulletins(module);
+  module.def("_sections", &sections_of);
+  module.def("_resized", &resized);
+  py::class_<CheckpointPolicy>(module, "_CheckpointPolicy")
+      .def(py::init<std::optional<Duration>>())
+      .def("is_due", &CheckpointPolicy::is_due)
+      .def("save_began", &CheckpointPolicy::save_began)
+      .def("save_ended", &CheckpointPolicy::save_ended);
+}
+
+}  // namespace moshpit

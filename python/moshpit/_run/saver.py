@@ -1,0 +1,82 @@
+"""Saver: takes the checkpoints of an Optimizer, and writes them while training goes on."""
+
+import time
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any, Callable, Optional
+
+import numpy as np
+
+from moshpit import Error
+from moshpit._base import log
+from moshpit._folder.checkpoints import Taken
+from moshpit._moshpit import Checkpoint, Trainer, _CheckpointPolicy, _sections, _take_checkpoint
+
+
+class Saver:
+    def __init__(self, model: Any, every: Optional[float], folder: object,
+                 write: Callable[[Taken], None], is_its_turn: Callable[[], bool]) -> None:
+        self._model, self._folder = model, folder
+        self._write, self._is_its_turn = write, is_its_turn
+        self._policy = _CheckpointPolicy(every)
+        self._began = time.monotonic()
+        self._writing: Optional[Future[None]] = None
+
+    def keep(self, trainer: Trainer, steps_done: int) -> None:
+        """Call this after each step. A failed save is a warning."""
+        if self._writing and self._writing.done():
+            self.wait()
+        now = self._now()
+        if not self._policy.is_due(now) or not trainer.has_state():
+            return
+        if not self._is_its_turn():
+            self._policy.save_ended(now)
+            return
+        taken = self._take(trainer, steps_done, copies=True)
+        self._policy.save_began(self._now() - now)
+        thread = ThreadPoolExecutor(1, "moshpit-checkpoint")
+        self._writing = thread.submit(lambda _alive: self._write(taken), trainer)
+        thread.shutdown(wait=False)
+
+    def wait(self) -> None:
+        if self._writing is None:
+            return
+        failure = self._writing.exception()
+        self._writing = None
+        self._policy.save_ended(self._now())
+        if failure:
+            log.warn(f"Cannot save a checkpoint in {self._folder}: {failure}")
+
+    def save_last(self, trainer: Trainer, steps_done: int, is_final: bool) -> None:
+        self.wait()
+        if not trainer.has_state():
+            return
+        try:
+            taken = self._take(trainer, steps_done, copies=False)
+            self._write(taken._replace(is_last=True, is_final=is_final))
+        except (Error, OSError) as error:
+            raise Error("io", f"Cannot save a checkpoint in {self._folder}: {error} The model "
+                              "still has its weights: catch this error, and save its state_dict() "
+                              "elsewhere.") from error
+
+    def _take(self, trainer: Trainer, steps_done: int, copies: bool) -> Taken:
+        text = self._model.loop_state()
+        sections = {"loop": np.frombuffer(text + b" " * (-len(text) % 4), np.float32)}
+        if (moments := self._model.unshared_moments().array).size:
+            self._model.copy_unshared_moments(to_optimizer=False)
+            sections["optimizer"] = moments
+        step, save = _take_checkpoint(trainer, copies, [("position", str(steps_done))], sections)
+        self._sections = sections  # without a copy, save() reads them
+        return Taken(step, save)
+
+    def _now(self) -> float:
+        return time.monotonic() - self._began
+
+
+def restore(checkpoint: Checkpoint, model: Any) -> bytes:
+    """Loads the moments that a Saver has added, and returns the state of the loop."""
+    sections, moments = _sections(checkpoint), model.unshared_moments().array
+    saved = sections.get("optimizer")
+    if saved is not None and saved.size == moments.size and np.isfinite(saved).all():
+        moments[:] = saved
+        model.copy_unshared_moments(to_optimizer=True)
+    return sections["loop"].tobytes() if "loop" in sections else b""

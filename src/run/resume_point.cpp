@@ -1,0 +1,79 @@
+#include "run/resume_point.hpp"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "base/fragments.hpp"
+#include "moshpit/lifecycle.hpp"
+#include "train/checkpoint_notes.hpp"
+
+namespace moshpit {
+namespace {
+
+bool counts_local_steps(const RunPlan& plan) {
+  return makes_local_steps(plan) && plan.period_time == Duration{0};
+}
+
+bool has_ended(const Checkpoint& checkpoint) {
+  return checkpoint.plan.steps > 0 && checkpoint.step >= checkpoint.plan.steps;
+}
+
+std::uint64_t optimizer_steps_in(const Checkpoint& checkpoint) {
+  const RunPlan& plan = checkpoint.plan;
+  if (const std::uint64_t noted = position_in(checkpoint); noted > 0) return noted;
+  if (has_ended(checkpoint)) return length_of_run(plan);
+  const std::uint64_t since = counts_local_steps(plan) ? partial_period_in(checkpoint).steps : 0;
+  return std::min(optimizer_steps_at(plan, checkpoint.step) + since,
+                  optimizer_steps_at(plan, checkpoint.step + 1));
+}
+
+// The last averaging step that needs no more than so many optimizer steps.
+std::uint64_t step_after(const RunPlan& plan, std::uint64_t optimizer_steps) {
+  std::uint64_t step = steps_for(plan, optimizer_steps) - 1;
+  while (optimizer_steps_at(plan, step) > optimizer_steps) --step;
+  return step;
+}
+
+void set_note(Checkpoint& checkpoint, std::string_view name, std::uint64_t value) {
+  std::erase_if(checkpoint.notes, [name](const auto& note) { return note.first == name; });
+  checkpoint.notes.emplace_back(name, std::to_string(value));
+}
+
+}  // namespace
+
+std::uint64_t optimizer_steps_at(const RunPlan& plan, std::uint64_t step) {
+  const std::uint64_t steps = steps_of_work(plan, step);
+  return counts_local_steps(plan) ? local_steps_until(plan, steps) : steps / plan.fragments;
+}
+
+std::uint64_t length_of_run(const RunPlan& plan) {
+  return plan.steps > 0 ? optimizer_steps_at(plan, plan.steps - 1) : 0;
+}
+
+ResumePoint resume_point(const Checkpoint& checkpoint, const RunPlan& plan,
+                         std::uint64_t optimizer_steps) {
+  const RunPlan& old = checkpoint.plan;
+  const std::uint64_t done = optimizer_steps_in(checkpoint);
+  const bool counts_alike = old.period == plan.period && old.fragments == plan.fragments &&
+                            old.state_every == plan.state_every;
+  const bool is_as_long = optimizer_steps == 0 && counts_alike && old.steps == plan.steps;
+  const std::uint64_t wanted = optimizer_steps > 0 ? optimizer_steps : length_of_run(plan);
+  const bool has_enough =
+      has_ended(checkpoint) ? is_as_long || done >= wanted : done > length_of_run(plan);
+  if (plan.steps > 0 && has_enough) return {plan.steps, done, true};
+  if (counts_alike && !has_ended(checkpoint)) return {checkpoint.step, done};
+  return {step_after(plan, done), done};
+}
+
+void move_to(const ResumePoint& point, const RunPlan& plan, Checkpoint& checkpoint) {
+  checkpoint.plan = plan;
+  checkpoint.step = point.step;
+  set_note(checkpoint, position_note, point.optimizer_steps);
+  if (point.is_finished || plan.mode == TrainingMode::automatic || !counts_local_steps(plan))
+    return;
+  const std::uint64_t averaged = optimizer_steps_at(plan, point.step);
+  set_note(checkpoint, period_steps_note, std::max(point.optimizer_steps, averaged) - averaged);
+}
+
+}  // namespace moshpit
