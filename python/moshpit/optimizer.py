@@ -15,11 +15,11 @@ from torch.utils.data import Sampler
 from moshpit import Error
 from moshpit._base import log
 from moshpit._base.arguments import positive_number, whole_number
+from moshpit._base.patches import Patches
 from moshpit._data.batches import BatchWatch, repeated
 from moshpit._data.feed import Feed
 from moshpit._integrations.accelerate import prepared_of
 from moshpit._integrations.loaders import adopt
-from moshpit._base.patches import Patches
 from moshpit._run.claims import take_over
 from moshpit._run.loop_state import LoopState
 from moshpit._run.membership import Membership

@@ -9,11 +9,11 @@ from torch import Tensor
 
 from moshpit import Error
 from moshpit._base import log
+from moshpit._base.patches import Patches
 from moshpit._data.reader import Reader
 from moshpit._integrations.length import start
 from moshpit._integrations.lightning_progress import Progress
 from moshpit._integrations.loaders import adopt
-from moshpit._base.patches import Patches
 from moshpit.optimizer import Optimizer
 
 _TERMINATED = 128 + signal.SIGTERM

@@ -6,10 +6,10 @@ from typing import Any
 import torch
 from torch.utils.data import DataLoader, DistributedSampler, RandomSampler, Sampler
 
+from moshpit._base.patches import Patches
 from moshpit._data.feed import Feed
 from moshpit._data.identity import length_of
 from moshpit._data.reader import Reader, sampler_owner
-from moshpit._base.patches import Patches
 
 
 def adopt(loader: Any, feed: Feed, patches: Patches, keeps_length: bool = False) -> list[Reader]:

@@ -9,10 +9,10 @@ from torch import Tensor
 from transformers import TrainerCallback, TrainerControl, TrainerState, TrainingArguments
 
 from moshpit._base import log
+from moshpit._base.patches import Patches
 from moshpit._data.reader import Reader
 from moshpit._integrations.length import start
 from moshpit._integrations.loaders import adopt
-from moshpit._base.patches import Patches
 from moshpit.optimizer import Optimizer
 
 _OF_THE_BEST = ("best_metric", "best_global_step", "best_model_checkpoint")
