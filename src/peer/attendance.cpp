@@ -20,6 +20,11 @@ constexpr int sponsors_tried = 3;
 // For a late peer to hear of the run's end, and to ask for the final state.
 constexpr Duration late_peer_asks_within = std::chrono::seconds(15);
 
+// On a grid, rounds do not overlap, and each takes a member about three exchanges of a follower.
+std::uint32_t exchanges_of_a_step(const Grid& grid) {
+  return grid.dimensions() > 1 ? 3 * grid.dimensions() : 1;
+}
+
 StepOutcome without_rounds(Review review) {
   StepOutcome outcome;
   outcome.review = std::make_shared<const Review>(std::move(review));
@@ -273,7 +278,7 @@ Task<std::optional<RunState>> Attendance::begin_to_follow() {
 // Nothing if this peer follows that sponsor no longer. Its steps do not run ahead of the members'.
 Task<std::optional<StepOutcome>> Attendance::follow(Follower& follower, StepRequest request) {
   const Duration least_cycle = periods_of_a_cycle * follower.period();
-  const Duration as_member = follower.cycle() * averager_.grid().dimensions();
+  const Duration as_member = follower.cycle() * exchanges_of_a_step(averager_.grid());
   if (now() >= follows_until_ && as_member > Duration{0} && as_member < least_cycle) {
     is_too_slow_ = false;
     co_return std::nullopt;
