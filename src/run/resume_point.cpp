@@ -63,6 +63,11 @@ ResumePoint resume_point(const Checkpoint& checkpoint, const RunPlan& plan,
       has_ended(checkpoint) ? is_as_long || done >= wanted : done > length_of_run(plan);
   if (plan.steps > 0 && has_enough) return {plan.steps, done, true};
   if (counts_alike && !has_ended(checkpoint)) return {checkpoint.step, done};
+  // Releases up to 0.2.0 count the closing step as a period, and their runs go on as they did.
+  const bool is_old = noted_amount(checkpoint, finished_note) == 0 && position_in(checkpoint) == 0;
+  if (is_old && counts_alike && optimizer_steps == 0 && checkpoint.step + 1 < plan.steps) {
+    return {checkpoint.step, optimizer_steps_at(plan, checkpoint.step)};
+  }
   return {step_after(plan, done), done};
 }
 

@@ -18,6 +18,9 @@ inline constexpr const char* local_section = "local";
 // Checkpoints of release 0.1.0 lack it: all peers that go on from one count from 0.
 inline constexpr const char* work_note = "work";
 
+// Of a run that has ended. Releases up to 0.2.0 did not write it.
+inline constexpr const char* finished_note = "finished";
+
 // 0 unless the checkpoint has a note of this name with a finite, positive number.
 double noted_amount(const Checkpoint& checkpoint, std::string_view name);
 

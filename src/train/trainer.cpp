@@ -29,6 +29,8 @@ CheckpointSource whole_checkpoint(TrainerWork& work) {
   CheckpointSource source = work.checkpoint();
   source.head.plan = work.peer().plan();
   source.head.run = work.peer().run();
+  const std::uint64_t last = source.head.plan.steps;
+  if (last > 0 && source.head.step >= last) source.head.notes.emplace_back(finished_note, "1");
   if (const auto loss = work.smoothed_loss()) {
     source.head.notes.emplace_back(loss_note, fmt::format("{}", *loss));
   }

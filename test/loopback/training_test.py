@@ -203,7 +203,7 @@ class Checkpoints(ProgramTest):
         with tempfile.TemporaryDirectory() as folder:
             self.member("run", "--hidden", "16", "--steps", "64", "--checkpoints", folder).ends()
             done = run("run", "--resume", folder)
-            self.assertEqual((done.returncode, "more than 80 " in done.stdout), (0, True), done)
+            self.assertEqual((done.returncode, "more than 64 " in done.stdout), (0, True), done)
             fewer = events(run("run", "--resume", folder, "--steps", "16", "--json").stdout)[-1]
             self.assertLess(fewer["steps"], fewer["step"])
             more = self.member("run", "--resume", folder, "--steps", "320").next("finished")
