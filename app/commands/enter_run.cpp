@@ -47,12 +47,12 @@ std::string how_it_began(const Peer& peer, std::uint64_t own_step, const std::st
 }
 
 // No failure: whoever starts again whatever ended is done. What it was to save is written now.
-int end_what_is_over(const Checkpoint& last, Learner& learner, const std::string& save,
-                     const Output& output) {
+int end_what_is_over(const Checkpoint& last, const RunPlan& wanted, Learner& learner,
+                     const std::string& save, const Output& output) {
   std::error_code unknown;
   const bool saves = !save.empty() && !std::filesystem::exists(save, unknown);
   if (saves && !save_parameters(save, last, learner)) return output.fail(not_written(save));
-  output.event({{"event", "over"}, {"step", last.step}, {"steps", last.plan.steps}});
+  output.event({{"event", "over"}, {"step", last.step}, {"steps", wanted.steps}});
   output.say(fmt::format(
       "This run is already complete. To extend it, pass --steps with a total of more than {} "
       "steps.{}",
@@ -129,7 +129,7 @@ int enter_run(const RunOptions& options, const std::optional<Invite>& premade,
   const auto course = plan ? course_from(source, {*plan, 0, premade, last}) : plan.error();
   if (!course) return output.fail(course.error());
   if (from && course->action == Course::Action::finished) {
-    return end_what_is_over(*from, **learner, own.training.save, output);
+    return end_what_is_over(*from, course->plan, **learner, own.training.save, output);
   }
   if (course->has_changes) output.say(course->reason);
   const auto lock = FolderLock::take(own.training.checkpoints);

@@ -114,7 +114,7 @@ class Sigterm(OptimizerRuns):
     def test_a_peer_that_waits_for_a_heartbeat_is_stopped(self):
         def wait():
             termination.GRACE = 0.1
-            with mock.patch("moshpit.shared_folder._Search.look", lambda _: waiting.set()):
+            with mock.patch("moshpit.shared_folder._Search.look", lambda *_: waiting.set()):
                 open_run(folder)
 
         folder, waiting = self.folder(), forking.Event()
