@@ -60,6 +60,9 @@ Result<std::string> save_checkpoint(const std::string& folder, const Checkpoint&
 struct CheckpointExtras {
   std::vector<std::pair<std::string, std::string>> notes{};
   std::vector<std::pair<std::string, std::span<const float>>> sections{};
+  // True when a newer checkpoint is to follow at once. A save that is not half done then ends with
+  // ErrorCode::cancelled. The thread that saves calls this.
+  std::function<bool()> is_superseded = [] { return false; };
 };
 
 // A checkpoint that has been taken and is not saved yet: Trainer::take_checkpoint().

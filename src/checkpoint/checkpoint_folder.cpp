@@ -268,6 +268,7 @@ Result<std::vector<StoredCheckpoint>> CheckpointFolder::survey(const Checkpoint*
   if (!names) return names.error();
   std::vector<StoredCheckpoint> stored;
   std::set<std::uint64_t> steps;
+  std::set<std::uint64_t> understated;
   std::size_t unjudged = 0;  // so many files lead up to the last one of version 1 that matters
   for (const std::string& name : *names) {
     const auto step = step_in(name);
@@ -277,6 +278,9 @@ Result<std::vector<StoredCheckpoint>> CheckpointFolder::survey(const Checkpoint*
     const auto header = read_header(files_, path(name));
     if (!header || (next && header->checkpoint.plan.elements != next->plan.elements)) continue;
     stored.back().run = header->checkpoint.run;
+    const std::uint64_t last = header->checkpoint.plan.steps;
+    stored.back().is_final = last > 0 && *step >= last;
+    if (may_understate_loss(header->checkpoint)) understated.insert(*step);
     if (header->health) stored.back().watch.emplace(*header->health);
     if (!header->health) unjudged = stored.size();
     if (header->health && (!next || *step <= next->step)) unjudged = 0;
@@ -286,6 +290,7 @@ Result<std::vector<StoredCheckpoint>> CheckpointFolder::survey(const Checkpoint*
   for (StoredCheckpoint& one : stored) {
     if (one.watch) one.watch->forget_all_but(steps);
   }
+  accept_losses(stored, understated);
   return stored;
 }
 
@@ -330,6 +335,7 @@ CheckpointFolder::Attempt CheckpointFolder::write(const std::string& file,
   if (retention.overwrites_last_good())
     written = overwrites_last_good(watch.verdict(), file_of(source.head.step));
   if (!scanned.is_finite) written = not_finite();
+  if (scanned.is_cut_short) written = Error(ErrorCode::cancelled, "A newer checkpoint follows.");
   if (source.has_failed()) {
     written = Error(ErrorCode::cancelled,
                     "The checkpoint was not saved, because the model could not be read. Earlier "
@@ -393,7 +399,8 @@ Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredChe
   for (auto one = stored.rbegin(); one != stored.rend(); ++one) {
     if (last_good && one->step > *last_good) continue;
     const std::string file = file_of(one->step);
-    const HealthVerdict verdict = one->verdict();
+    const HealthVerdict verdict =
+        one->overruled.health == Health::good ? one->verdict() : one->overruled;
     if (verdict.health != Health::good && verdict.last_good_step < one->step) {
       loaded.skipped.push_back(warning_of(verdict, file, file_of(verdict.last_good_step)));
       if (verdict.health == Health::diverged) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <numeric>
 #include <span>
 
 #include "base/running_sha256.hpp"
@@ -68,11 +69,15 @@ CheckpointScan scan(const CheckpointSource& source, const ValueSink& sink) {
   found.measures = measures_of(source.head, 0);
   const Checkpoint::Section* const state = source.head.find(state_section);
   std::vector<float> own;  // so that the digest fits the file even if another thread writes
+  std::size_t until_half = std::reduce(source.sizes.begin(), source.sizes.end()) / 2;
   SizeOfState size(parameters_in(source.head));
   for (std::size_t i = 0; i < source.streams.size(); ++i) {
     RunningSha256 digest;
     std::uint64_t elements = 0;
     in_pieces(source.streams[i], [&](std::span<const float> values) {
+      found.is_cut_short = found.is_cut_short || (until_half > 0 && source.is_superseded());
+      if (found.is_cut_short) return;
+      until_half -= std::min(until_half, values.size());
       own.assign(values.begin(), values.end());
       const std::span<const float> piece = own;
       digest.add(std::as_bytes(piece));

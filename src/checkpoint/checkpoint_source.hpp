@@ -21,6 +21,7 @@ struct CheckpointSource {
   std::vector<std::size_t> sizes;    // likewise
   // Whether a stream has given values that are not the model's.
   std::function<bool()> has_failed = [] { return false; };
+  std::function<bool()> is_superseded = [] { return false; };  // as in CheckpointExtras
 };
 
 // Requires: the checkpoint outlives the source.
@@ -35,7 +36,8 @@ CheckpointSource staged(const CheckpointSource& source);
 struct CheckpointScan {
   CheckpointHeader header;  // without the health
   Measures measures;
-  bool is_finite = true;  // the section "state"
+  bool is_finite = true;      // the section "state"
+  bool is_cut_short = false;  // because the source was superseded
 };
 
 // It also gives all values to `sink`, in pieces that are still in the cache.

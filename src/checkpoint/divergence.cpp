@@ -130,6 +130,18 @@ Measures measures_of(const Checkpoint& checkpoint, std::size_t parameters) {
   return measures;
 }
 
+bool may_understate_loss(const Checkpoint& checkpoint) {
+  constexpr std::uint64_t smoothed_batches = 20;
+  const auto loss = number_noted<double>(checkpoint, loss_note);
+  const RunPlan& plan = checkpoint.plan;
+  // Since then, moshpit.Optimizer notes its position.
+  const bool is_suspect =
+      plan.layout.starts_with("parameter ") && !number_noted<std::uint64_t>(checkpoint, "position");
+  const std::uint64_t unknown =
+      plan.period / std::max(plan.fragments, 1U) + std::min(plan.overlap, plan.period);
+  return loss == 0 || (is_suspect && checkpoint.local_steps < unknown + smoothed_batches);
+}
+
 void SizeOfState::add(std::span<const float> piece) {
   const std::size_t count = std::min(parameters_left_, piece.size());
   parameters_left_ -= count;

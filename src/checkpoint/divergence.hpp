@@ -49,6 +49,10 @@ std::size_t parameters_in(const Checkpoint& checkpoint);
 // Sections other than the state are not looked at.
 Measures measures_of(const Checkpoint& checkpoint, std::size_t parameters);
 
+// Release 0.2.0 counted the loss of a model on a GPU as 0 until its first average had been applied.
+// Whether such zeros may be a large part of this checkpoint's smoothed loss.
+bool may_understate_loss(const Checkpoint& checkpoint);
+
 struct HealthVerdict {
   Health health = Health::good;
   std::uint64_t last_good_step = 0;  // only if the health is not good
@@ -63,6 +67,7 @@ class DivergenceWatch {
   void add(const Measures& measures);
   // Whoever removes the last good checkpoint accepts the newer ones: its trend starts again.
   void forget_all_but(const std::set<std::uint64_t>& steps);
+  void forget_loss() { record_.loss = {}; }
 
   // Of the latest checkpoint.
   HealthVerdict verdict() const;

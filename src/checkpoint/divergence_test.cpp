@@ -148,6 +148,32 @@ class CheckpointDivergence : public testing::Test {
   std::size_t keep_ = 2;
 };
 
+TEST_F(CheckpointDivergence, ARiseOfTheLossAloneNeverHidesTheFinalModel) {
+  save_all(1, 3, 1, 0.5);
+  Checkpoint last = make(4, 1, 9);
+  last.plan.steps = 4;
+  save(last);
+  expect_loads(4, "may be diverging");
+  std::filesystem::remove(file(4));
+  last.sections[0].values[7] = 1e9F;
+  save(last);
+  expect_loads(3, "has diverged");
+}
+
+TEST_F(CheckpointDivergence, ALossThatWasUnknownIsNoBaseline) {
+  for (const double first : {0.0, 0.6}) {
+    std::filesystem::remove_all(path_);
+    Checkpoint early = make(1, 1, first);
+    early.plan.layout = "parameter weight [4] real";
+    early.local_steps = first == 0 ? 1000 : early.plan.period + 2;
+    save(early);
+    save_all(2, 3, 1, 5.5);
+    expect_loads(3);
+    save(make(4, 1, 50));
+    expect_loads(3, "has diverged");
+  }
+}
+
 TEST_F(CheckpointDivergence, HugeParametersDoNotRotateTheLastGoodOneOut) {
   save_all(1, 5, 0.5);
   EXPECT_FALSE(folder().divergence());

@@ -27,6 +27,22 @@ DivergenceWatch watch_before(const std::vector<StoredCheckpoint>& stored, const 
 
 }  // namespace
 
+void accept_losses(std::vector<StoredCheckpoint>& stored,
+                   const std::set<std::uint64_t>& understated) {
+  for (StoredCheckpoint& one : stored) {
+    if (!one.watch) continue;
+    const Trend loss = one.watch->record().loss;
+    if (loss.best == 0 || (loss.last_good && understated.contains(loss.last_good->step))) {
+      one.watch->forget_loss();
+    } else if (one.is_final && loss.health == Health::diverged &&
+               one.watch->record().size.health != Health::diverged) {
+      one.overruled = one.watch->verdict();
+      one.overruled.health = Health::suspect;
+      one.watch->forget_loss();
+    }
+  }
+}
+
 Retention::Retention(const std::vector<StoredCheckpoint>& stored, const RunId& run,
                      const Measures& measures)
     : step_(measures.step) {

@@ -19,9 +19,16 @@ struct StoredCheckpoint {
   std::uint64_t step = 0;
   RunId run{};
   std::optional<DivergenceWatch> watch{};  // empty if the file cannot be judged
+  bool is_final = false;                   // of its run
+  HealthVerdict overruled{};               // by accept_losses()
 
   HealthVerdict verdict() const { return watch ? watch->verdict() : HealthVerdict(); }
 };
+
+// Drops the verdicts on the loss that must not hide a checkpoint: on a run's final model, and those
+// that compare with a loss that was unknown, as in the checkpoints of the steps `understated`.
+void accept_losses(std::vector<StoredCheckpoint>& stored,
+                   const std::set<std::uint64_t>& understated);
 
 class Retention {
  public:

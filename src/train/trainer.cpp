@@ -97,6 +97,7 @@ TakenCheckpoint Trainer::take_checkpoint(bool copies, const CheckpointExtras& ex
     add_section(source, name, values.size(), stream_of(values));
   }
   if (copies) source = staged(source);
+  source.is_superseded = extras.is_superseded;
   work_->clock().add(TimeUse::checkpoints, RealLoop::now() - began);
   GoodputClock* const clock = copies ? nullptr : &work_->clock();
   const auto save = [source, clock, &peer = work_->peer()](const std::string& folder,
