@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -13,6 +14,27 @@
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
+
+struct BadBatches {
+  double samples = 0;
+  std::uint64_t batches = 0;
+};
+
+// What a model on a GPU can offer beside fetch and store, so that a Trainer rarely waits for it.
+// Each `part` is one that fetch would take.
+struct DeviceCallbacks {
+  // Starts the copy for a fetch that follows, so that several parts need one wait.
+  std::function<void(std::span<float> part)> prefetch;
+  // Sets the model's parameters to `kept` times themselves plus the part, which was not fetched.
+  // With 0, their old values play no role.
+  std::function<void(std::span<const float> part, float kept)> blend;
+  // Takes a batch without waiting to learn whether its gradients are finite, and makes bad ones
+  // harmless. In collective mode it adds them up. False if the Trainer is to check the batch.
+  std::function<bool(double samples)> defer_batch;
+  // Returns the bad ones among the batches that were deferred since the last call. In collective
+  // mode it writes the weighted mean of the others into `gradients`.
+  std::function<BadBatches()> settle_batches;
+};
 
 // The spans stay valid and keep their lengths as long as the model is trained; all peers of a run
 // have the same lengths.
@@ -74,6 +96,9 @@ struct TrainedModel {
   // not overlap; otherwise nothing. Auto mode then uses them until the next callback, instead of
   // calling fetch and store. Optional.
   std::function<std::vector<std::span<float>>()> parameters_in_place = {};
+  // With these, optimizer state that is not sent is fetched only for checkpoints. Requires:
+  // fetches_ranges.
+  std::optional<DeviceCallbacks> device = {};
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local

@@ -45,10 +45,11 @@ void AutoTraining::add_batch(double samples, Time now) {
   }
   position_before_batch_ = training_.position();
   meter_.local_step_ended(now);
-  if (!has_finite_gradients(model())) {
-    training_.skip_batch();
+  if (!deferred_.add(model(), samples) && !has_finite_gradients(model())) {
+    training_.skip_batches(1);
     return shadow_.repair_buffers();
   }
+  deferred_.found_good();
   model().optimizer_step();
   shadow_.local_step_ended();
   ++steps_since_average_;
@@ -57,7 +58,17 @@ void AutoTraining::add_batch(double samples, Time now) {
   latest_batch_ended_ = now;
 }
 
+void AutoTraining::settle_batches() {
+  const auto [good, bad] = deferred_.settle(model());
+  if (bad.batches == 0) return;
+  training_.skip_batches(bad.batches);
+  shadow_.take_back_steps(bad.batches);
+  samples_ = std::max(0.0, samples_ - bad.samples);
+  latest_batch_ = std::min(latest_batch_, samples_);
+}
+
 std::optional<std::size_t> AutoTraining::exchange(Time now) {
+  if (fragments_due(now).any()) settle_batches();
   const FragmentSet due = fragments_due(now);
   const bool has_worked = shadow_.exchange(due);
   if (is_last(training_.position())) hurry();  // to tell the others
@@ -65,6 +76,7 @@ std::optional<std::size_t> AutoTraining::exchange(Time now) {
 }
 
 void AutoTraining::exchange_all() {
+  settle_batches();
   for (std::uint32_t i = 0; i < plan_.fragments; ++i) shadow_.hold(i, false);
   shadow_.exchange(FragmentSet().set());
 }

@@ -92,6 +92,7 @@ class AutoTraining {
     bool was_missed = false;
   };
 
+  void settle_batches();
   bool is_last(std::uint64_t position) const;
   Duration period() const;
   bool has_agreed_on_end() const;
@@ -109,6 +110,7 @@ class AutoTraining {
   RunPlan plan_;
   ShadowModel shadow_;
   Training training_;
+  DeferredBatches deferred_;
   CostMeter meter_;
   FollowerShare follower_;
   std::optional<RunState> arrival_;

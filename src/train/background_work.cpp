@@ -29,16 +29,23 @@ constexpr std::size_t most_kept_reports = 64;
 // The bell ends a sleep. This only bounds one.
 constexpr Duration longest_sleep = std::chrono::seconds(1);
 
-// The reverse of a lock guard.
+// The reverse of a lock guard. It adds its lifetime to `spent`, unless that is null.
 class Released {
  public:
-  explicit Released(std::mutex& mutex) : mutex_(mutex) { mutex_.unlock(); }
+  explicit Released(std::mutex& mutex, Duration* spent = nullptr) : mutex_(mutex), spent_(spent) {
+    mutex_.unlock();
+  }
   Released(const Released&) = delete;
   Released& operator=(const Released&) = delete;
-  ~Released() { mutex_.lock(); }
+  ~Released() {
+    if (spent_ != nullptr) *spent_ += RealLoop::now() - began_;
+    mutex_.lock();
+  }
 
  private:
   std::mutex& mutex_;
+  Duration* spent_;
+  Time began_ = RealLoop::now();
 };
 
 class BackgroundWork final : public TrainerWork {
@@ -121,6 +128,11 @@ BackgroundWork::BackgroundWork(Peer& member, TrainedModel model)
   release_during(model.parameters_in_place);
   release_during(model.fetch, &fetching_);
   release_during(model.store, &storing_);
+  if (auto& device = model.device) {
+    release_during(device->defer_batch);
+    release_during(device->settle_batches, &fetching_);
+    release_during(device->blend, &storing_);
+  }
   const Lock lock(mutex_);
   auto_.emplace(member.plan(), std::move(model), member.snapshot().step, RealLoop::since_boot());
   link_.emplace(member, auto_->training(), auto_->shadow());
@@ -143,12 +155,8 @@ template <class Value, class... Arguments>
 void BackgroundWork::release_during(std::function<Value(Arguments...)>& callback, Duration* spent) {
   if (!callback) return;
   callback = [this, spent, plain = std::move(callback)](Arguments... arguments) -> Value {
-    const Released released(mutex_);
-    if (spent == nullptr) return plain(arguments...);
-    const Time began = RealLoop::now();
-    plain(arguments...);
-    *spent += RealLoop::now() - began;
-    return Value();
+    const Released released(mutex_, spent);
+    return plain(arguments...);
   };
 }
 

@@ -82,7 +82,10 @@ decltype(Fragment::mode) mode_of(const RunPlan& plan, const TrainedModel& model,
 Fragment make_fragment(const RunPlan& plan, const TrainedModel& model, std::uint32_t index,
                        std::uint64_t step) {
   const StateParts<Range> ranges = ranges_of(plan, model, index);
-  const TrainedModel view = view_of(plan, model, index, ranges);
+  TrainedModel view = view_of(plan, model, index, ranges);
+  if (hides_optimizer_state(plan, model)) view.optimizer_state = {};
+  view.device = model.device;
+  if (view.device) view.device->prefetch = widened(view.device->prefetch, model);
   fetch_state(view);
   return {.index = index, .ranges = ranges, .model = view, .mode = mode_of(plan, view, step)};
 }

@@ -41,6 +41,11 @@ struct Fragment {
   Values mean{};  // in Moshpit SGD, the result of which those are parts
 };
 
+// Whether the fragments' models have no optimizer state, because it can stay on its device.
+inline bool hides_optimizer_state(const RunPlan& plan, const TrainedModel& model) {
+  return model.device && has_anchor(plan.mode);
+}
+
 // Requires: the model is that of this step.
 Fragment make_fragment(const RunPlan& plan, const TrainedModel& model, std::uint32_t index,
                        std::uint64_t step);

@@ -74,6 +74,7 @@ class InlineWork final : public TrainerWork {
                     [this] { under_way_ = link_.begin_step(training_.begin(link_.run())); });
   }
   std::optional<StepReport> settle_where_it_must();
+  bool is_due();
   bool must_wait() const;
   void go_to_work();
   void tell_work();
@@ -108,7 +109,7 @@ std::vector<StepReport> InlineWork::after_batch(double samples) {
   settle_one();
   // The run may have come to a step that averages something else: what to give is chosen anew. And
   // a step of the state is due at once.
-  for (int tries = 0; tries < 2 && training_.is_due(link_.run()); ++tries) {
+  for (int tries = 0; tries < 2 && is_due(); ++tries) {
     begin_step();
     if (!must_wait()) break;
     settle_one();
@@ -116,6 +117,15 @@ std::vector<StepReport> InlineWork::after_batch(double samples) {
   batch_began_ = RealLoop::now();
   go_to_work();
   return applied;
+}
+
+// Bad batches on a device must not fill the target batch.
+bool InlineWork::is_due() {
+  if (model_.device && !makes_local_steps(peer().plan()) && training_.is_due(link_.run())) {
+    clock().measure(TimeUse::copying, [this] { training_.settle_batches(); });
+    tell_work();
+  }
+  return training_.is_due(link_.run());
 }
 
 // A lone peer has no transfer to hide, and timing is not to decide when its outer step is made.

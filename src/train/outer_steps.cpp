@@ -57,6 +57,11 @@ void OuterSteps::take_parameters(const EndedStep& step) {
 }
 
 void OuterSteps::take_change(const EndedStep& step) {
+  const auto is_averaged = [](ChunkOutcome chunk) { return chunk == ChunkOutcome::averaged; };
+  if (model_.device && replaces_ && std::ranges::all_of(step.outcome.chunks, is_averaged)) {
+    outer_.take(step, model_.parameters, true);  // which then reads none of them
+    return model_.device->blend(model_.parameters, 0);
+  }
   model_.fetch(model_.parameters);
   // Without its work, the peer's parameters are the anchor, and nothing of them is to be kept.
   outer_.take(step, model_.parameters, replaces_ || !step.keeps_work);

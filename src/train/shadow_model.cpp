@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "train/estimates.hpp"
+#include "train/model_memory.hpp"
 #include "train/step_effect.hpp"
 
 namespace moshpit {
@@ -98,6 +99,10 @@ void ShadowModel::local_step_ended() {
   for (Part& part : parts_) ++part.steps_ahead;
 }
 
+void ShadowModel::take_back_steps(std::uint64_t count) {
+  for (Part& part : parts_) part.steps_ahead -= std::min(part.steps_ahead, count);
+}
+
 std::uint64_t ShadowModel::take_steps(std::uint32_t fragment) {
   return std::exchange(parts_[fragment].steps_handed_over, 0);
 }
@@ -121,6 +126,8 @@ bool ShadowModel::exchange(const FragmentSet& due) {
   const Pieces pieces = model_.parameters_in_place ? model_.parameters_in_place() : Pieces();
   if (!pieces.empty()) {
     for (const std::size_t i : wanted) merge(parts_[i], pieces, due[i]);
+  } else if (const auto& device = model_.device) {
+    for (const std::size_t i : wanted) exchange_with_device(i, due, *device);
   } else if (!model_.fetches_ranges) {
     exchange_by_copy(0, parts_.size() - 1, due);
   } else if (parameters_.size() <= copied_at_once) {
@@ -142,6 +149,18 @@ void ShadowModel::exchange_by_copy(std::size_t first, std::size_t last, const Fr
     has_changed = merge(parts_[i], {model_.parameters}, due[i]) || has_changed;
   }
   if (has_changed) model_.store(values);
+}
+
+// The merge is linear in the model's values, so taking an average needs neither a read nor a wait.
+void ShadowModel::exchange_with_device(std::size_t fragment, const FragmentSet& due,
+                                       const DeviceCallbacks& device) {
+  Part& part = parts_[fragment];
+  if (due[fragment] && !part.replaces) return exchange_by_copy(fragment, fragment, due);
+  if (model_.has_failed()) return;
+  const std::span<float> values = model_.parameters.subspan(part.range.begin, part.range.size());
+  const float kept = part.replaces ? 0 : share_of_late_work(part.steps_ahead, part.share_of_others);
+  std::ranges::fill(values, 0.0F);
+  if (merge(part, {model_.parameters}, false)) device.blend(values, kept);
 }
 
 // The only pass over the fragment on the training thread. True if it has changed the model.
@@ -192,11 +211,8 @@ void ShadowModel::exchange_buffers() {
 }
 
 void ShadowModel::reset_optimizer() {
-  for (const std::span<float> state : {model_.optimizer_state, model_.own_memory}) {
-    model_.fetch(state);
-    std::ranges::fill(state, 0.0F);
-    model_.store(state);
-  }
+  zero_part(model_, model_.optimizer_state);
+  zero_part(model_, model_.own_memory);
 }
 
 }  // namespace moshpit

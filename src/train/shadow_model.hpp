@@ -48,6 +48,8 @@ class ShadowModel {
   void follow_discard();
 
   void local_step_ended();
+  // Their batches have turned out to be bad.
+  void take_back_steps(std::uint64_t count);
   // After a forward pass that was not finite.
   void repair_buffers();
   // False if there was nothing to do.
@@ -85,6 +87,8 @@ class ShadowModel {
   };
 
   void exchange_by_copy(std::size_t first, std::size_t last, const FragmentSet& due);
+  void exchange_with_device(std::size_t fragment, const FragmentSet& due,
+                            const DeviceCallbacks& device);
   bool merge(Part& part, const Pieces& pieces, bool hands_over);
   void exchange_buffers();
   void reset_optimizer();

@@ -62,6 +62,7 @@ Submission StepBuilder::submit(StepUnderWay& step) {
   if (is_auto) {
     submission.state = std::get<OuterSteps>(fragment.mode).outer().anchor();
   } else if (is_needed) {
+    if (!makes_local_steps(plan_)) fragment.model.fetch(fragment.model.optimizer_state);
     Values state = Values::written(length_of(plan_, Averaged::state, fragment.index), {},
                                    [&](std::span<float> out) { write_state(fragment, out); });
     if (all_finite(state)) submission.state = std::move(state);
@@ -131,7 +132,11 @@ std::optional<Provenance> StepBuilder::measure(StepUnderWay& step) {
 Provenance StepBuilder::inspect(StepUnderWay& step) {
   Fragment& fragment = state_.fragment_of(step);
   if (state_.fragments().size() > 1 && fragment.waiting.batches > 0) measure_first_updates();
-  fetch_state(fragment.model);
+  const bool reads_optimizer_state =
+      makes_local_steps(plan_) || step.what == Averaged::state || is_check(plan_, step.number);
+  prefetch_state(fragment.model, reads_optimizer_state);
+  state_.settle_batches();
+  fetch_state(fragment.model, reads_optimizer_state);
   if (!fragment.model.statistics.empty()) {
     state_.repair_buffers();
     state_.note_buffers();

@@ -1,6 +1,7 @@
 // An averaging step that a peer has begun, and the local work that it was given. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "moshpit/peer.hpp"
@@ -15,6 +16,11 @@ struct LocalWork {
   LocalWork& operator+=(const LocalWork& more) {
     samples += more.samples;
     batches += more.batches;
+    return *this;
+  }
+  LocalWork& operator-=(const LocalWork& less) {
+    batches -= std::min(batches, less.batches);
+    samples = batches == 0 ? 0 : std::max(0.0, samples - less.samples);
     return *this;
   }
 };

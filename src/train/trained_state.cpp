@@ -59,18 +59,36 @@ Fragment& TrainedState::fragment_of(const StepUnderWay& step) {
 void TrainedState::add_batch(double samples) {
   for (Fragment& fragment : fragments_) fragment.all_agreed = false;
   if (samples == 0) return;  // it only takes part in the steps that others begin
-  // The optimizer steps the whole model, whichever fragment calls it.
-  if (std::visit([&](auto& mode) { return mode.add_batch(samples); }, fragments_.front().mode)) {
-    fresh_samples_ += samples;
-    for (Fragment& fragment : fragments_) fragment.waiting += {samples, 1};
-    return;
-  }
-  skip_batch();
+  if (!take_batch(samples)) return skip_batches(1);
+  fresh_samples_ += samples;
+  for (Fragment& fragment : fragments_) fragment.waiting += {samples, 1};
 }
 
-void TrainedState::skip_batch() {
-  ++dropped_;
-  ++batches_lost_;
+bool TrainedState::take_batch(double samples) {
+  if (deferred_.add(model_, samples)) {
+    if (makes_local_steps(plan_)) model_.optimizer_step();
+    return true;
+  }
+  // The optimizer steps the whole model, whichever fragment calls it.
+  const bool is_good =
+      std::visit([&](auto& mode) { return mode.add_batch(samples); }, fragments_.front().mode);
+  if (is_good) deferred_.found_good();
+  return is_good;
+}
+
+void TrainedState::settle_batches() {
+  const auto [good, bad] = deferred_.settle(model_);
+  auto* const batch = std::get_if<CollectiveBatch>(&fragments_.front().mode);
+  if (batch != nullptr && good.batches > 0) batch->put_back(model_.gradients, good.samples);
+  if (bad.batches == 0) return;
+  for (Fragment& fragment : fragments_) fragment.waiting -= bad;
+  fresh_samples_ = std::max(0.0, fresh_samples_ - bad.samples);
+  skip_batches(bad.batches);
+}
+
+void TrainedState::skip_batches(std::uint64_t count) {
+  dropped_ += count;
+  batches_lost_ += static_cast<double>(count);
   warnings_.add({"batch",
                  "A batch had NaN or infinite gradients and was skipped. If most batches do, "
                  "training has diverged: lower the learning rate."});
@@ -81,6 +99,7 @@ void TrainedState::skip_batch() {
 // Of all fragments, because a bad update to one has spoiled the gradients of the others. With all
 // that the optimizer keeps to itself: one moment without the other would make the next step a leap.
 void TrainedState::discard_work(bool is_broken, LocalWork ended) {
+  settle_batches();
   if (is_broken) ++dropped_;
   lose(ended);
   for (Fragment& fragment : fragments_) {
@@ -93,6 +112,7 @@ void TrainedState::discard_work(bool is_broken, LocalWork ended) {
     fragment.all_agreed = false;
   }
   for (StepUnderWay& step : under_way_) step.was_discarded = true;
+  if (hides_optimizer_state(plan_, model_)) zero_part(model_, model_.optimizer_state);
   std::ranges::fill(model_.own_memory, 0.0F);
   model_.store(model_.own_memory);
   fresh_samples_ = 0;
@@ -223,6 +243,7 @@ bool TrainedState::has_sound_work() {
 
 // A period whose averaging step is under way is complete, and is averaged again after a resume.
 PartialPeriod TrainedState::partial_period(std::uint64_t steps) {
+  settle_batches();
   if (const auto* const batch = std::get_if<CollectiveBatch>(&fragments_.front().mode)) {
     return {0, batch->gradients().samples()};
   }
@@ -268,6 +289,7 @@ void TrainedState::continue_period(const PartialPeriod& period, std::span<const 
 void TrainedState::load_state(std::span<const float> state, std::uint64_t step, Standing standing,
                               double work) {
   MOSHPIT_ASSERT(!is_under_way() && state.size() == plan_.elements);
+  settle_batches();
   model_.fetch(model_.statistics);  // as a whole, because the model may interpret them
   steps_begun_ = std::max(steps_begun_, step);
   for (Fragment& fragment : fragments_) {

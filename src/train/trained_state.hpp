@@ -14,6 +14,7 @@
 
 #include "base/value_stream.hpp"
 #include "train/buffers.hpp"
+#include "train/deferred_batches.hpp"
 #include "train/fragment.hpp"
 #include "train/partial_period.hpp"
 #include "train/warnings.hpp"
@@ -43,7 +44,9 @@ class TrainedState {
   // --- local work ---
 
   void add_batch(double samples);
-  void skip_batch();
+  void skip_batches(std::uint64_t count);
+  // Call it before a fragment's waiting work is used.
+  void settle_batches();
   LocalWork take_work(Fragment& fragment);
   // `is_broken`: the work itself is at fault. `ended`: that of a step that is under way no more.
   void discard_work(bool is_broken, LocalWork ended = {});
@@ -74,6 +77,7 @@ class TrainedState {
 
  private:
   LocalWork work_in_no_average(const Fragment& fragment) const;
+  bool take_batch(double samples);
   void lose(const LocalWork& of_fragment);
   StateParts<std::span<const float>> sound_state_of(Fragment& fragment);
   void fill_offer(Fragment& fragment);
@@ -82,6 +86,7 @@ class TrainedState {
   TrainedModel model_;
   std::vector<Fragment> fragments_;
   Buffers buffers_;
+  DeferredBatches deferred_;
   Warnings warnings_;
   std::deque<StepUnderWay> under_way_;
   std::uint64_t steps_begun_;

@@ -5,6 +5,7 @@
 
 #include "base/assert.hpp"
 #include "base/hash.hpp"
+#include "train/model_memory.hpp"
 #include "train/step_builder.hpp"
 
 namespace moshpit {
@@ -25,6 +26,11 @@ Training::Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, 
 void Training::add_batch(double samples) {
   schedule_.batch_ended(samples != 0);
   state_.add_batch(samples);
+}
+
+void Training::settle_batches() {
+  prefetch_state(state_.model(), false);  // for the step that will probably follow
+  state_.settle_batches();
 }
 
 StepRequest Training::begin(const Run& run) {

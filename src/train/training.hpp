@@ -36,8 +36,10 @@ class Training {
   // The gradients of a batch lie in the model. With a local way to train, its optimizer makes a
   // step. Requires: samples >= 0.
   void add_batch(double samples);
-  // A batch had gradients that are not finite.
-  void skip_batch() { state_.skip_batch(); }
+  // Batches had gradients that are not finite.
+  void skip_batches(std::uint64_t count) { state_.skip_batches(count); }
+  // Waits to hear which batches a device has found bad. begin() does so too.
+  void settle_batches();
   // Local steps that were made elsewhere have changed the fragment's parameters.
   void add_work(std::uint32_t fragment, LocalWork work) {
     state_.fragments()[fragment].waiting += work;
