@@ -6,6 +6,8 @@
 #include "wire/meeting_messages.hpp"
 #include "wire/net_messages.hpp"
 #include "wire/provenance_messages.hpp"
+#include "wire/proxy_reply.hpp"
+#include "wire/punch_messages.hpp"
 #include "wire/reduce_messages.hpp"
 #include "wire/relay_packet.hpp"
 #include "wire/replica_messages.hpp"
@@ -23,6 +25,10 @@ Bytes encoded(const Opening& opening) {
   return std::visit([](const auto& message) { return encode(message); }, opening);
 }
 Bytes encoded(const StatePiece& piece) { return encode_piece(piece.piece, piece.values); }
+Bytes encoded(const ProxyReply& reply) {
+  if (reply.status == 0) return to_bytes("HTTP/1.");
+  return to_bytes("HTTP/1.1 " + std::to_string(reply.status) + " Text\r\nVia: a\r\n\r\n");
+}
 Bytes encoded(const RelayHeader& header) {
   Bytes packet;
   append_relay_header(packet, header);
@@ -76,6 +82,7 @@ PeerHealth example_health() {
   health.usual_matching = health.checkpoint_age = second;
   health.awaited = {{1, second}};
   health.unreached = {{2, "192.0.2.7:4000", true}};
+  health.paths = {{2, Path::relayed}, {3, Path::lan}};
   return health;
 }
 
@@ -152,6 +159,11 @@ Parsers message_parsers() {
       family("replica question", decode_replica_question, ReplicaQuestion{{}, 1, 2, {3}, note}),
       family("replica head", decode_replica_head, ReplicaHead{1, 2, {3}, 4, 5, {6}, Provenance()}),
       family("piece update", decode_piece_update, PieceUpdate{1, note, {{2, Codec::int1, note}}}),
+      family("sealed frame", decode_sealed_frame, SealedFrame{3, true}),
+      family("punch offer", decode_punch_offer, PunchOffer{peer, 1, {"10.0.0.2", 4000}, 2}),
+      family("sighting question", decode_sighting_question, SightingQuestion{peer, 1}),
+      family("sighting", decode_sighting, Sighting{{"2001:db8::1", 4000}, true}),
+      family("proxy reply", decode_proxy_reply, ProxyReply{200}, ProxyReply{407}, ProxyReply{}),
   };
 }
 

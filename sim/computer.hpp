@@ -46,6 +46,10 @@ class Computer {
     return options_.house != 0 && options_.house != other.options_.house &&
            !options_.has_forwarded_port;
   }
+  bool can_punch_to(const Computer& other) const {
+    return (options_.keeps_ports && other.options_.keeps_ports) ||
+           (options_.house != 0 && options_.house == other.options_.house);
+  }
   // From where its connections come, as the other sees it.
   Address address_for(const Computer& other) const;
   const Credentials& credentials() const { return *credentials_; }

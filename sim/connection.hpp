@@ -10,6 +10,7 @@
 
 #include "base/bytes.hpp"
 #include "moshpit/ids.hpp"
+#include "moshpit/path.hpp"
 #include "moshpit/time.hpp"
 #include "sim/queue.hpp"
 
@@ -78,7 +79,8 @@ struct Connection {
   std::uint32_t slot = 0;    // where the dialling computer's shard keeps it
   Bytes binding;
   std::optional<PeerId> expected;  // whom the dialling side wants to reach
-  std::array<Side, 2> sides;       // the first one dialled
+  Path path = Path::direct;
+  std::array<Side, 2> sides;  // the first one dialled
 
   // Nobody will ever hear of it again.
   bool is_over() const { return sides[0].idle() && sides[1].idle(); }

@@ -10,6 +10,7 @@ SimLink::SimLink(Network& network, LinkEnd end, Loop& loop, const Computer& othe
       peer_(other.credentials().id()),
       binding_(std::move(binding)),
       remote_(other.address_for(*end->computer).text()),
+      path_(end.connection->path),
       readable_(loop),
       backlog_fell_(loop),
       settled_(loop) {}

@@ -22,6 +22,7 @@ class SimLink final : public Link {
   const PeerId& peer() const override { return peer_; }
   const Bytes& binding() const override { return binding_; }
   std::string remote() const override { return remote_; }
+  Path path() const override { return path_; }
   void set_frame_limit(std::size_t bytes) override { frame_limit_ = bytes; }
   void send(Frame frame, Priority priority) override;
   Task<std::optional<Bytes>> receive() override;
@@ -50,6 +51,7 @@ class SimLink final : public Link {
   PeerId peer_;
   Bytes binding_;
   std::string remote_;
+  Path path_;
   std::size_t frame_limit_ = 64 * 1024;  // the contract of Link
   Dial dial_ = Dial::pending;
   bool ended_ = false;

@@ -95,6 +95,17 @@ std::unique_ptr<SimLink> Network::dial(Computer& from, const Address& to,
   return link;
 }
 
+std::unique_ptr<SimLink> Network::punch(Computer& from, const Punch& punch) {
+  const auto found = std::ranges::find_if(in_order_, [&](const Computer* to) {
+    return to->credentials().id() == punch.peer && from.can_punch_to(*to);
+  });
+  const LinkEnd end = open_connection(from, found == in_order_.end() ? nobody_ : **found);
+  end.connection->path = punch.path;
+  auto link = make_link(end);
+  post(end, Step::hello, {});
+  return link;
+}
+
 void Network::forget_link(LinkEnd end) {
   end->link = nullptr;
   close(end);

@@ -44,6 +44,7 @@ class Network {
 
   // For transports and links.
   std::unique_ptr<SimLink> dial(Computer& from, const Address& to, std::optional<PeerId> expected);
+  std::unique_ptr<SimLink> punch(Computer& from, const Punch& punch);
   void send(LinkEnd end, Bytes frame, Priority priority);
   std::size_t backlog(LinkEnd end) const;
   bool is_acknowledged(LinkEnd end) const;

@@ -357,8 +357,11 @@ void Network::deliver(LinkEnd to, Parcel parcel) {
 
 void Network::deliver_hello(LinkEnd to) {
   Computer& computer = *to->computer;
-  if (computer.unaware()) return;  // a firewall that answers nothing
-  to->welcomed = &computer != &nobody_ && computer.transport().listening();
+  const bool punches = to.connection->path != Path::direct;
+  if (computer.unaware() && !punches) return;  // a firewall that answers nothing
+  const PeerId& dialler = to.other()->computer->credentials().id();
+  to->welcomed = &computer != &nobody_ && (punches ? computer.transport().has_hole_for(dialler)
+                                                   : computer.transport().listening());
   post(to, to->welcomed ? Step::welcome : Step::refuse, {});
 }
 

@@ -48,6 +48,7 @@ struct HostOptions {
   // Ed25519 (net/identity.hpp) instead of the hash of sim/credentials.hpp.
   bool real_signatures = false;
   bool has_forwarded_port = false;  // of its house's router, so anybody can dial it
+  bool keeps_ports = false;  // its NAT does, so that a hole can be punched to another such host
 };
 
 }  // namespace moshpit::sim

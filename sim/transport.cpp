@@ -24,6 +24,52 @@ Result<std::unique_ptr<Link>> outcome(std::unique_ptr<SimLink> link, const Addre
 
 }  // namespace
 
+// A punch gets through if the other side has opened its hole, and both NATs allow it.
+class SimTransport::Port final : public PunchPort {
+ public:
+  Port(SimTransport& owner, Address helper) : owner_(owner), helper_(std::move(helper)) {}
+
+  Address local() const override { return owner_.computer_.address(); }
+
+  Task<std::unique_ptr<Link>> show_to(PeerId helper, Time deadline) override {
+    auto link = co_await owner_.dial(helper_, helper, deadline);
+    if (!link) co_return nullptr;
+    co_return *std::move(link);
+  }
+
+  Task<std::unique_ptr<Link>> connect(Punch punch, Time deadline) override {
+    if (punch.opening_hops > 0) {
+      Waiting<std::unique_ptr<Link>> arrival(owner_.computer_.loop(), deadline);
+      owner_.holes_[punch.peer] = Fulfilment(arrival);
+      auto accepted = co_await arrival;
+      co_return std::move(accepted).value_or(nullptr);
+    }
+    std::unique_ptr<SimLink> link = owner_.network_.punch(owner_.computer_, punch);
+    co_await link->settled().wait_until(deadline);
+    if (link->dial() != SimLink::Dial::established) co_return nullptr;
+    co_return std::move(link);
+  }
+
+ private:
+  SimTransport& owner_;
+  Address helper_;
+};
+
+std::unique_ptr<PunchPort> SimTransport::open_port(const Address& helper) {
+  return std::make_unique<Port>(*this, helper);
+}
+
+bool SimTransport::has_hole_for(const PeerId& peer) const {
+  const auto hole = holes_.find(peer);
+  return !closed_ && hole != holes_.end() && hole->second.wanted();
+}
+
+Digest SimTransport::new_secret() {
+  Digest secret{};
+  computer_.loop().random().fill(secret);
+  return secret;
+}
+
 SimTransport::SimTransport(Network& network, Computer& computer, Loop& loop)
     : network_(network), computer_(computer), arrivals_(loop) {}
 
@@ -53,6 +99,8 @@ bool SimTransport::listening() const {
 }
 
 void SimTransport::put(std::unique_ptr<SimLink> link) {
+  const PeerId peer = link->peer();
+  if (link->path() != Path::direct) return holes_[peer].fulfil(std::move(link));
   accepted_.push(std::move(link));
   arrivals_.set();
 }

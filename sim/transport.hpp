@@ -3,10 +3,12 @@
 // turned away.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <vector>
 
 #include "loop/event.hpp"
+#include "loop/waiting.hpp"
 #include "net/transport.hpp"
 #include "sim/link.hpp"
 #include "sim/queue.hpp"
@@ -21,19 +23,25 @@ class SimTransport final : public Transport {
   Task<Result<std::unique_ptr<Link>>> dial(Address address, std::optional<PeerId> expected,
                                            Time deadline) override;
   Task<std::unique_ptr<Link>> accept() override;
+  std::unique_ptr<PunchPort> open_port(const Address& helper) override;
+  Digest new_secret() override;
   double bulk_weight() const override;
 
   // For the network.
   bool listening() const;
+  bool has_hole_for(const PeerId& peer) const;
   void put(std::unique_ptr<SimLink> link);
   // The program is gone: nobody listens any more.
   void close();
 
  private:
+  class Port;
+
   std::unique_ptr<Link> take();
 
   Network& network_;
   Computer& computer_;
+  std::map<PeerId, Fulfilment<std::unique_ptr<Link>>> holes_;
   bool listening_ = false;
   bool closed_ = false;
   Queue<std::unique_ptr<SimLink>> accepted_;

@@ -10,6 +10,7 @@
 
 #include "moshpit/cadence.hpp"
 #include "moshpit/goodput.hpp"
+#include "moshpit/path.hpp"
 #include "moshpit/time.hpp"
 
 namespace moshpit {
@@ -50,7 +51,15 @@ struct UnreachedPeer {
   bool operator==(const UnreachedPeer&) const = default;
 };
 
+struct PeerPath {
+  std::uint64_t peer = 0;
+  Path path = Path::relayed;
+
+  bool operator==(const PeerPath&) const = default;
+};
+
 struct PeerHealth {
+  static constexpr std::size_t most_paths = 16;
   static constexpr std::size_t recent_rounds = 20;
   static constexpr std::size_t most_listed = 4;  // in `awaited` and in `unreached`
 
@@ -81,6 +90,8 @@ struct PeerHealth {
   std::uint64_t position = 0;  // the run's optimizer steps so far
 
   TimeUse time_use{};  // of its Trainer
+  // Its links to other trainers that are not Path::direct, the worst first.
+  std::vector<PeerPath> paths{};
 
   bool operator==(const PeerHealth&) const = default;
 };

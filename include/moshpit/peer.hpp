@@ -80,6 +80,8 @@ struct Snapshot {
   // A peer is downloading this one's state, or is about to. After a run's end, stay until this is
   // false, or a peer on a slow link does not get the final model.
   bool serves_late_peer = false;
+  // A message about helpers that are lost or have damaged data; empty if there are none.
+  std::string helper_trouble{};
 };
 
 // A member of the run, as it described itself in the directory.

@@ -111,4 +111,9 @@ struct StepReport {
   Duration duration{0};
 };
 
+// The other peers in the views of its rounds. Where none was lost, they have the same result.
+std::vector<PeerId> shared_with(const StepReport& report);
+// Says who else has the model, given the report of Trainer::finish().
+std::string describe_final_model(const StepReport& report);
+
 }  // namespace moshpit

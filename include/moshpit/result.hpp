@@ -35,6 +35,7 @@ enum class ErrorCause {
   no_checkpoint,        // the folder has no checkpoint file
   corrupt_checkpoints,  // it has some, and all of them were read and are invalid
   checkpoint_ahead,     // of the run that this peer has joined
+  proxy,                // neither a direct connection nor the HTTP proxy got through
 };
 
 class Error {

@@ -160,6 +160,7 @@ class Run {
     const HostRanges& ranges = scenario_.hosts;
     HostOptions options;
     options.outbound_only = is_outbound_only(index);
+    options.keeps_ports = index < scenario_.punchable;
     options.unaware = is_unaware(index);
     options.real_signatures = scenario_.real_signatures;
     options.bytes_per_second_up = draw(ranges.bytes_per_second_up);

@@ -77,6 +77,7 @@ struct Scenario {
   std::size_t late = 0;  // peers that come when the others are under way
   std::size_t outbound_only = 0;  // the last of them accept no connections
   std::size_t unaware = 0;        // the last of those find it out by themselves
+  std::size_t punchable = 0;      // the first so many peers have NATs that keep ports
   std::size_t helpers = 0;        // further hosts, which relay links (peer/helper_peer.hpp)
   // The first so many peers are behind one router, which forwards a port to the very first only.
   std::size_t lan = 0;

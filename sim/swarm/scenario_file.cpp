@@ -147,6 +147,7 @@ void read_network(Section& section, NetworkModel& model) {
 void read_hosts(Section& section, Scenario& scenario) {
   HostRanges& hosts = scenario.hosts;
   section.count("outbound_only", scenario.outbound_only, 0, peers_limit);
+  section.count("punchable", scenario.punchable, 0, peers_limit);
   section.count("unaware", scenario.unaware, 0, peers_limit);
   section.count("helpers", scenario.helpers, 0, peers_limit);
   section.count("lan", scenario.lan, 0, peers_limit);
@@ -226,7 +227,7 @@ bool Scenario::only_kills() const {
 }
 
 Result<void> Scenario::check() const {
-  if (faults.crash_helper > 0 && faults.crash_helper >= helpers) {
+  if (faults.crash_helper > 0 && faults.crash_helper >= helpers + (punchable >= peers ? 1 : 0)) {
     return impossible(fmt::format("'crash_helper' ({}) must be below the number of helpers ({}).",
                                   faults.crash_helper, helpers));
   }

@@ -38,6 +38,10 @@ class WrappedTransport : public Transport {
   Task<Result<std::unique_ptr<Link>>> dial(Address address, std::optional<PeerId> expected,
                                            Time deadline) override;
   Task<std::unique_ptr<Link>> accept() override;
+  std::unique_ptr<PunchPort> open_port(const Address& helper) override {
+    return real_.open_port(helper);
+  }
+  Digest new_secret() override { return real_.new_secret(); }
   double bulk_weight() const override { return real_.bulk_weight(); }
 
  private:

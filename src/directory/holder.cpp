@@ -45,7 +45,7 @@ bool is_handed_on(Duration time_to_live) { return time_to_live >= 2 * hand_on_pe
 Holder::Holder(Network& network, RecordVerifier& verifier, OwnRecords& own, Watches& watches)
     : network_(network), verifier_(verifier), own_(own), watches_(watches) {}
 
-bool Holder::holds() const { return !network_.self().addresses.empty(); }
+bool Holder::holds() const { return network_.self().is_host(); }
 
 Time Holder::later(Duration at_least, Duration spread) {
   const double share = network_.loop().random().unit();

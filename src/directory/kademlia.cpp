@@ -106,6 +106,7 @@ SignedRecord KademliaDirectory::sign(const DirectoryKey& key, Bytes value, Durat
 // when the walk has shown whether it is one of the closest.
 Task<> KademliaDirectory::leave_with_holders(Inquiry& inquiry, SignedRecord record) {
   inquiry.for_holders->records.push_back(record);
+  for (const PeerId& peer : network_.introduced()) send_copy(peer, record);
   neighbourhood_.prepare(inquiry);
   hold_if_close(record, inquiry);
   co_await neighbourhood_.walk(inquiry);
@@ -116,6 +117,22 @@ Task<> KademliaDirectory::leave_with_holders(Inquiry& inquiry, SignedRecord reco
 void KademliaDirectory::hold_if_close(const SignedRecord& record, const Inquiry& inquiry) {
   if (!neighbourhood_.table().among_closest(network_.id(), inquiry.key)) return;
   holder_.take({record}, network_.id(), inquiry.for_holders->told);
+}
+
+// Peers behind NAT are in no routing table, because watchers and newcomers could not ask them.
+// Where few others hold records, they keep each other's, so that the run survives its helpers.
+void KademliaDirectory::send_copy(const PeerId& to, const SignedRecord& record) {
+  if (neighbourhood_.table().usable() > informing_holders) return;
+  network_.tell(to, Protocol::directory, encode(DirectoryChange{{record}}), Priority::control);
+}
+
+void KademliaDirectory::connected(const PeerId& peer) {
+  if (!network_.introduced().contains(peer)) return;
+  for (const DirectoryKey& key : holder_.storage().keys()) {
+    for (const VerifiedRecord& record : holder_.storage().under(key, network_.loop().now())) {
+      if (record.publisher() == network_.id()) send_copy(peer, record.origin);
+    }
+  }
 }
 
 void KademliaDirectory::add_held(Inquiry& inquiry) {
@@ -210,6 +227,7 @@ Task<Bytes> KademliaDirectory::answer_watcher(PeerId from, Bytes question) {
 void KademliaDirectory::hear(const PeerId& from, Bytes message) {
   const auto change = decode_directory_change(message);
   if (!change) return;
+  if (network_.introduced().contains(from)) holder_.take(change->records, from);
   for (const SignedRecord& signed_record : change->records) {
     const auto record = verifier_.verify(signed_record, from);
     if (record) watches_.deliver(*record);

@@ -50,6 +50,7 @@ class KademliaDirectory final : public Directory, public Service {
   Task<Bytes> answer(Contact from, Bytes question) override;
   Task<Bytes> answer_watcher(PeerId from, Bytes question) override;
   void hear(const PeerId& from, Bytes message) override;
+  void connected(const PeerId& peer) override;
   void disconnected(const PeerId& peer, LinkEnd end) override;
 
   const Neighbourhood::Counters& counters() const { return neighbourhood_.counters(); }
@@ -65,6 +66,7 @@ class KademliaDirectory final : public Directory, public Service {
   Task<> subscribe(Watches::Entry& watch);
 
   void hold_if_close(const SignedRecord& record, const Inquiry& inquiry);
+  void send_copy(const PeerId& to, const SignedRecord& record);
   void add_held(Inquiry& inquiry);
   bool overtaken(const Inquiry& inquiry);
 

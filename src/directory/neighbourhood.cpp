@@ -180,7 +180,8 @@ void Neighbourhood::prepare(Inquiry& inquiry) const {
   if (std::exchange(inquiry.prepared, true)) return;
   // One more than are asked: each is asked whether it knows better without itself.
   std::vector<Contact> known = table_.closest(inquiry.key, replication + 1);
-  if (known.empty()) {
+  // Introduced peers send each other their records, and need not wait for a dead helper.
+  if (known.empty() && network_.introduced().empty()) {
     known = table_.contacts();
     // Where all that it knew are gone, whoever else has a link to it may know the others. The first
     // peer of a run asks nobody: newcomers come by themselves when they know their addresses.

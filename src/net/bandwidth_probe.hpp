@@ -38,8 +38,8 @@ class BandwidthProbe final : public Service {
 
 enum class ProbeDirection : std::uint8_t { upload, download };
 
-// Bytes per second; nothing if the peer refuses, or moves no block within 5 s. Moves less than
-// 8 MiB, and on a slow link only what takes about a second.
+// Bytes per second: 0 if no block moves within 5 s, and nothing if the peer refuses. Moves less
+// than 8 MiB, and on a slow link only what takes about a second.
 Task<std::optional<double>> measure_bandwidth(Network& network, Contact peer,
                                               ProbeDirection direction);
 

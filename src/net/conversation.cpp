@@ -260,6 +260,7 @@ bool Conversation::take_whereabouts(ByteView payload) {
   theirs_->outbound_only = whereabouts->addresses.empty();
   theirs_->sender.addresses = std::move(whereabouts->addresses);
   theirs_->sender.relayed = whereabouts->relayed;
+  theirs_->sender.punches = whereabouts->punches;
   return true;
 }
 
@@ -309,7 +310,7 @@ void Conversation::tell_whereabouts(const Contact& self) {
     unsaid_->outbound_only = self.addresses.empty();
     return;
   }
-  const Whereabouts whereabouts{self.addresses, self.relayed};
+  const Whereabouts whereabouts{self.addresses, self.relayed, self.punches};
   send({FrameKind::moved, 0, 0}, encode(whereabouts), Priority::control);
 }
 

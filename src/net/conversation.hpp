@@ -66,7 +66,9 @@ class Conversation {
   Time since() const { return since_; }
   const PeerId& peer() const { return link_->peer(); }
   std::string remote() const { return link_->remote(); }
-  bool is_relayed() const { return link_->is_relayed(); }
+  Path path() const { return link_->path(); }
+  bool is_relayed() const { return path() == Path::relayed; }
+  std::uint64_t ticket() const { return ticket_of(link_->binding()); }
   std::size_t backlog() const { return link_->backlog(); }
   bool is_greeted() const { return theirs_.has_value(); }
   const Hello& theirs() const { return *theirs_; }  // Requires: is_greeted().
@@ -117,8 +119,9 @@ class Conversation {
   // last frames may be here already.
   void end();
 
-  std::uint64_t bytes_sent() const { return bytes_sent_; }
-  std::uint64_t bytes_received() const { return bytes_received_; }
+  // Those of a relayed link are counted on the links to its helpers.
+  std::uint64_t bytes_sent() const { return is_relayed() ? 0 : bytes_sent_; }
+  std::uint64_t bytes_received() const { return is_relayed() ? 0 : bytes_received_; }
 
  private:
   struct Question {

@@ -70,6 +70,11 @@ Task<std::optional<DialBackAnswer>> ask_to_dial_back(Network& network, Contact m
   co_return bytes ? decode_dial_back_answer(*bytes) : std::nullopt;
 }
 
+bool can_judge(const Network& network, const PeerId& member) {
+  const Path path = network.path_to(member).value_or(Path::direct);
+  return path == Path::direct || path == Path::proxied;
+}
+
 void put_outsiders_first(const Network& network, std::vector<Contact>& members) {
   std::stable_partition(members.begin(), members.end(), [&network](const Contact& member) {
     const auto remote = network.remote_of(member.id);
@@ -145,8 +150,7 @@ bool DialBack::is_left_behind() const {
 // nothing about everybody else. It counts if nobody else is there.
 std::vector<Contact> DialBack::witnesses() const {
   std::vector<Contact> members = network_.connected_peers();
-  // One that needs a helper to reach this peer would only repeat that, and sees no address of it.
-  std::erase_if(members, [this](const Contact& member) { return network_.is_relayed(member.id); });
+  std::erase_if(members, [this](const Contact& member) { return !can_judge(network_, member.id); });
   if (!opinions_.dialable() && !is_left_behind()) std::erase_if(members, accepts_none);
   return members;
 }
@@ -168,7 +172,7 @@ Task<> DialBack::gather(Opinions& opinions, Time deadline) {
 }
 
 Task<> DialBack::hear_from(Contact member, Opinions& opinions, Time deadline) {
-  if (heard_.contains(member.id) || network_.is_relayed(member.id)) co_return;
+  if (heard_.contains(member.id) || !can_judge(network_, member.id)) co_return;
   const auto answer = co_await ask_to_dial_back(network_, member, deadline);
   if (!answer) co_return;
   heard_.insert(member.id);

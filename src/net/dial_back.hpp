@@ -34,6 +34,9 @@ namespace moshpit {
 Task<std::optional<DialBackAnswer>> ask_to_dial_back(Network& network, Contact member,
                                                      Time deadline);
 
+// A member that has needed a helper to reach this peer would only repeat that, or is a neighbour.
+bool can_judge(const Network& network, const PeerId& member);
+
 // Only a member outside of this peer's private network sees its public address.
 void put_outsiders_first(const Network& network, std::vector<Contact>& members);
 

@@ -25,6 +25,10 @@ Membership as_watcher(Membership membership) {
   return membership;
 }
 
+std::uint64_t ticket_of(ByteView binding) {
+  return read_little_endian<std::uint64_t>(hmac_sha256(binding, as_bytes("ticket")));
+}
+
 Digest prove_membership(const Membership& membership, ByteView binding, Role prover_role,
                         const PeerId& prover) {
   Bytes proven = to_bytes(binding);

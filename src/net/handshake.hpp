@@ -31,6 +31,9 @@ Bytes watch_secret_of(ByteView secret);
 // The same run with the watch secret.
 Membership as_watcher(Membership membership);
 
+// Names a link to a third peer, without revealing its binding.
+std::uint64_t ticket_of(ByteView binding);
+
 Digest prove_membership(const Membership& membership, ByteView binding, Role prover_role,
                         const PeerId& prover);
 

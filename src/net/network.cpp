@@ -24,6 +24,7 @@ Network::Network(Loop& loop, Transport& transport, const Credentials& credential
 Network::~Network() = default;
 
 Loop& Network::loop() { return state_->loop; }
+Transport& Network::transport() { return state_->transport(); }
 const PeerId& Network::id() const { return state_->credentials.id(); }
 const Credentials& Network::credentials() const { return state_->credentials; }
 Contact Network::self() const { return state_->self(); }
@@ -57,6 +58,7 @@ Task<Result<Contact>> Network::connect_to(Address address, Time deadline) {
 
 void Network::use_detour(Detour detour) { state_->use_detour(std::move(detour)); }
 void Network::accept(std::unique_ptr<Link> link) { state_->accept(std::move(link)); }
+void Network::adopt(std::unique_ptr<Link> link) { state_->adopt(std::move(link)); }
 
 Task<std::optional<Address>> Network::can_dial(Contact to, Time deadline) {
   Waiting<Result<Address>> found(state_->loop, deadline);
@@ -134,6 +136,17 @@ bool Network::is_observer(const PeerId& peer) const {
 bool Network::is_helper(const PeerId& peer) const { return state_->is_helper(peer); }
 bool Network::is_relayed(const PeerId& peer) const {
   return connected(peer) && !state_->is_direct(peer);
+}
+
+std::optional<Path> Network::path_to(const PeerId& peer) const {
+  const Conversation* conversation = state_->standing(peer);
+  return conversation ? std::optional(conversation->path()) : std::nullopt;
+}
+
+const std::set<PeerId>& Network::introduced() const { return state_->introduced(); }
+
+std::optional<Address> Network::origin_of(const PeerId& member, std::uint64_t ticket) const {
+  return state_->origin_of(member, ticket);
 }
 
 std::optional<Address> Network::remote_of(const PeerId& peer) const {

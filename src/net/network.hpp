@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,8 @@ enum class Protocol : std::uint8_t {
   replica = 11,
   pieces = 12,  // has bulk priority, however short a question or answer is
   bulletin = 13,
+  punch = 14,
+  sighting = 15,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or
@@ -85,6 +88,7 @@ class Network {
   ~Network();
 
   Loop& loop();
+  Transport& transport();
   const PeerId& id() const;
   const Credentials& credentials() const;
   // This peer, as others should know it: without addresses if it accepts no connections.
@@ -117,6 +121,8 @@ class Network {
   using Detour = std::function<std::unique_ptr<Link>(const PeerId&)>;
   void use_detour(Detour detour);
   void accept(std::unique_ptr<Link> link);
+  // The same for the dialling end of a link that was made elsewhere.
+  void adopt(std::unique_ptr<Link> link);
 
   // Where the contact is found first, on a connection of its own, which ends at once. Dials all of
   // its addresses at the same time.
@@ -178,6 +184,12 @@ class Network {
   // Both are false without a link. A helper is also an observer.
   bool is_helper(const PeerId& peer) const;
   bool is_relayed(const PeerId& peer) const;  // the link goes through helpers
+  // Nothing without a link.
+  std::optional<Path> path_to(const PeerId& peer) const;
+  // The trainers with a link of Path::lan or Path::punched, which lasts without the helper.
+  const std::set<PeerId>& introduced() const;
+  // From where a further connection of a member comes (handshake.hpp: ticket_of).
+  std::optional<Address> origin_of(const PeerId& member, std::uint64_t ticket) const;
   // The other end of the link to the peer; nothing without one.
   std::optional<Address> remote_of(const PeerId& peer) const;
   // The house from which the peer's link comes (listen_address.hpp); empty without one.

@@ -108,6 +108,15 @@ Conversation* Network::State::standing(const PeerId& peer) const {
   return link ? conversations_.at(*link).get() : nullptr;
 }
 
+std::optional<Address> Network::State::origin_of(const PeerId& member, std::uint64_t ticket) const {
+  if (!standing(member)) return std::nullopt;
+  for (const auto& [link, conversation] : conversations_) {
+    if (conversation->peer() != member || conversation->ticket() != ticket) continue;
+    if (const auto address = Address::parse(conversation->remote())) return *address;
+  }
+  return std::nullopt;
+}
+
 std::vector<Contact> Network::State::connected_peers() const {
   std::vector<Contact> contacts;
   for (const PeerId& peer : table_.peers()) contacts.push_back(standing(peer)->theirs().sender);

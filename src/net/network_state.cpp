@@ -54,7 +54,8 @@ Network::State::~State() {
 Contact Network::State::self() const {
   Contact contact{credentials.id(), {}};
   if (advertised_) contact.addresses = listening();
-  contact.relayed = contact.addresses.empty() && has_detour();
+  contact.relayed = contact.addresses.empty() && (has_detour() || !introduced_.empty());
+  contact.punches = contact.relayed && has_detour() && !introduced_.empty() && relayed_.empty();
   return contact;
 }
 
@@ -78,11 +79,12 @@ void Network::State::tell_whereabouts() {
   for (auto& [link, conversation] : conversations_) conversation->tell_whereabouts(now);
 }
 
-void Network::State::note_helper(const PeerId& peer, bool is_linked) {
-  const bool was_relayed = self().relayed;
-  if (is_linked) helpers_.insert(peer);
-  if (!is_linked) helpers_.erase(peer);
-  if (self().relayed != was_relayed) tell_whereabouts();
+void Network::State::note_link(std::set<PeerId>& linked, const PeerId& peer, bool is_linked) {
+  if (linked.contains(peer) == is_linked) return;
+  const Contact before = self();
+  if (is_linked) linked.insert(peer);
+  if (!is_linked) linked.erase(peer);
+  if (self() != before) tell_whereabouts();
 }
 
 void Network::State::serve(Protocol protocol, Service& service) {
@@ -136,7 +138,8 @@ void Network::State::note_silenced(const Hello& theirs) {
   const Time now = loop.now();
   std::erase_if(silenced_,
                 [now](const auto& one) { return now - one.second.second > silence_remembered; });
-  const bool counts = !theirs.observer || (theirs.helper && helpers_.empty());
+  const bool counts =
+      !theirs.observer || (theirs.helper && helpers_.empty() && introduced_.empty());
   if (counts) silenced_[theirs.sender.id] = {theirs.sender, now};
 }
 
@@ -200,7 +203,10 @@ void Network::State::greeted(Conversation& with) {
   cut_off_since_.reset();
   silenced_.erase(peer);
   if (!with.is_relayed()) dialled_in_vain_.erase(peer);
-  if (with.theirs().helper && !with.is_relayed()) note_helper(peer, true);
+  if (with.theirs().helper && !with.is_relayed()) note_link(helpers_, peer, true);
+  const bool was_introduced = with.path() == Path::lan || with.path() == Path::punched;
+  if (was_introduced && !with.theirs().observer) note_link(introduced_, peer, true);
+  note_link(relayed_, peer, !is_direct(peer) && !with.theirs().observer);
   if (superfluous) conversations_.at(*superfluous)->say_farewell(leaving_);
   if (leaving_) retire_for_leaving();
   for (auto& [protocol, served] : services_) served.service.connected(peer);
@@ -234,7 +240,8 @@ void Network::State::bidden_farewell(Conversation& by) {
 // one has read our Hello there, so its conversation exists.
 bool Network::State::is_being_replaced(const Conversation& conversation) const {
   const PeerId& peer = conversation.peer();
-  if (table_.find(peer) != conversation.id()) return false;
+  if (table_.find(peer) != conversation.id() || conversation.how_it_ended() == LinkEnd::left)
+    return false;
   return std::ranges::any_of(conversations_, [&peer](const auto& other) {
     return !other.second->is_greeted() && other.second->peer() == peer;
   });
@@ -285,7 +292,7 @@ void Network::State::close(LinkId link) {
   if (!last_end) return;
   const PeerId peer = conversation.peer();
   round_trips_.take(peer);
-  if (helpers_.contains(peer)) note_helper(peer, false);
+  for (auto* linked : {&helpers_, &introduced_, &relayed_}) note_link(*linked, peer, false);
   if (last_end == LinkEnd::lost && is_machine_silent) note_silenced(conversation.theirs());
   if (last_end == LinkEnd::lost && !connected_to_anybody()) {
     cut_off_since_ = loop.now();

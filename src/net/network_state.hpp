@@ -35,6 +35,10 @@ class Network::State final : public Conversation::Owner {
 
   void use_detour(Detour detour) { detour_ = std::move(detour); }
   void accept(std::unique_ptr<Link> link);
+  void adopt(std::unique_ptr<Link> link) { begin(std::move(link), Role::dialler, {}); }
+  Transport& transport() { return transport_; }
+  const std::set<PeerId>& introduced() const { return introduced_; }
+  std::optional<Address> origin_of(const PeerId& member, std::uint64_t ticket) const;
 
   void connect(const Contact& to, Fulfilment<Result<void>> done);
   void connect_to(const Address& address, Fulfilment<Result<Contact>> done);
@@ -112,7 +116,7 @@ class Network::State final : public Conversation::Owner {
   void settle(const PeerId& peer, Result<void> outcome);
   void begin(std::unique_ptr<Link> link, Role role, Fulfilment<Result<Contact>> greeting);
   void tell_whereabouts();
-  void note_helper(const PeerId& peer, bool is_linked);
+  void note_link(std::set<PeerId>& linked, const PeerId& peer, bool is_linked);
   bool has_detour() const { return detour_ && !helpers_.empty() && !membership_.watch_only; }
   void tick(bool paused);
   bool is_being_replaced(const Conversation& conversation) const;
@@ -135,6 +139,8 @@ class Network::State final : public Conversation::Owner {
 
   Detour detour_;
   std::set<PeerId> helpers_;  // with a link
+  std::set<PeerId> introduced_;
+  std::set<PeerId> relayed_;  // trainers
 
   LinkTable table_;
   FlatMap<PeerId, RoundTrip> round_trips_;

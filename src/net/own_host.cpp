@@ -25,6 +25,15 @@ bool is_own_host(const std::string& host) {
   return false;
 }
 
+bool has_ipv6_address(const std::string& host) {
+  addrinfo wanted{};
+  wanted.ai_family = AF_INET6;
+  addrinfo* first = nullptr;
+  if (::getaddrinfo(host.c_str(), "0", &wanted, &first) != 0) return false;
+  ::freeaddrinfo(first);
+  return true;
+}
+
 std::string host_name() {
   std::array<char, 256> name{};  // the longest that POSIX allows, and its terminator
   ::gethostname(name.data(), name.size() - 1);

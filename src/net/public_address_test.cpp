@@ -24,6 +24,8 @@ class CloudTransport final : public Transport {
                                            Time deadline) override {
     return real_.dial(std::move(address), expected, deadline);
   }
+  std::unique_ptr<PunchPort> open_port(const Address& /*helper*/) override { return nullptr; }
+  Digest new_secret() override { return {}; }
   Task<std::unique_ptr<Link>> accept() override { return real_.accept(); }
 
  private:

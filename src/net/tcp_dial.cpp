@@ -129,6 +129,19 @@ Time share_of(Time now, Time deadline, std::size_t attempts) {
 
 }  // namespace
 
+Task<Result<void>> connect_socket(Loop& loop, tcp::socket& socket, Address address, Time deadline) {
+  const auto endpoints = co_await resolve(loop, address);
+  Result<void> outcome = Error(ErrorCode::unreachable, "its name cannot be resolved (DNS)");
+  for (std::size_t i = 0; i < endpoints.size() && !outcome; ++i) {
+    socket = tcp::socket(socket.get_executor());
+    const tcp::endpoint endpoint = endpoints[i];
+    const Time until = share_of(loop.now(), deadline, endpoints.size() - i);
+    auto connected = co_await connect(loop, socket, endpoint, until);
+    outcome = std::move(connected);
+  }
+  co_return outcome;
+}
+
 Task<Result<std::unique_ptr<TlsStream>>> dial_stream(Loop& loop, asio::io_context& context,
                                                      tcp::endpoint endpoint, TlsSession& session,
                                                      Time deadline) {

@@ -23,6 +23,10 @@ Task<Result<std::unique_ptr<Link>>> dial_address(Loop& loop, asio::io_context& c
                                                  LinkTerms terms, Address address,
                                                  std::optional<PeerId> expected, Time deadline);
 
+// A plain connection to the first address behind a name that answers.
+Task<Result<void>> connect_socket(Loop& loop, asio::ip::tcp::socket& socket, Address address,
+                                  Time deadline);
+
 // One connection, whose peer is proven. Requires: the session outlives the task, which moves it
 // into the stream.
 Task<Result<std::unique_ptr<TlsStream>>> dial_stream(Loop& loop, asio::io_context& context,

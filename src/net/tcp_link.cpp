@@ -52,8 +52,9 @@ bool is_acknowledged_on(TlsStream& stream) {
 
 }  // namespace
 
-TcpLink::TcpLink(TlsStream stream, const LinkTerms& terms)
-    : real_(terms.loop),
+TcpLink::TcpLink(TlsStream stream, const LinkTerms& terms, Path path)
+    : path_(path),
+      real_(terms.loop),
       loop_(real_.loop()),
       tls_(terms.tls),
       stream_(std::move(stream)),

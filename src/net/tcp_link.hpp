@@ -40,12 +40,13 @@ struct LinkTerms {
 class TcpLink final : public Link {
  public:
   // Requires: the handshake is done, and the bandwidth outlives the link.
-  TcpLink(TlsStream stream, const LinkTerms& terms);
+  TcpLink(TlsStream stream, const LinkTerms& terms, Path path = Path::direct);
   ~TcpLink() override;
 
   const PeerId& peer() const override { return stream_.session().peer(); }
   const Bytes& binding() const override { return stream_.session().binding(); }
   std::string remote() const override { return stream_.remote(); }
+  Path path() const override { return path_; }
   void set_frame_limit(std::size_t bytes) override;
   void send(Frame frame, Priority priority) override;
   Task<std::optional<Bytes>> receive() override;
@@ -116,6 +117,7 @@ class TcpLink final : public Link {
   bool can_send_stripes() const;
   void connection_ended();
 
+  Path path_;
   RealLoop& real_;
   Loop& loop_;
   TlsContext tls_;

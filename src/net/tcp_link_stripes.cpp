@@ -38,7 +38,8 @@ std::string TcpLink::name() const {
 // A peer with a bandwidth limit has one token bucket and one small receive buffer for each link.
 bool TcpLink::may_add_connection() const {
   const bool is_limited = bandwidth_.limit.up > 0 || bandwidth_.limit.down > 0;
-  return is_member_ && !mute_ && !is_limited && parallel_.size() < parallel_per_link &&
+  return path_ == Path::direct && is_member_ && !mute_ && !is_limited &&
+         parallel_.size() < parallel_per_link &&
          bandwidth_.parallel_connections < parallel_per_peer;
 }
 

@@ -3,9 +3,12 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/entropy.hpp"
+#include "net/dialler.hpp"
+#include "net/lan_beacon.hpp"
 #include "net/listen_address.hpp"
-#include "net/tcp_dial.hpp"
 #include "net/tcp_listener.hpp"
+#include "net/tcp_punch_port.hpp"
 
 namespace moshpit {
 
@@ -15,17 +18,20 @@ class TcpTransport::State {
         ByteView secret)
       : loop(real_loop.loop()),
         context(real_loop.context()),
-        terms{TlsContext(identity, cover, secret), real_loop, bandwidth} {}
+        terms{TlsContext(identity, cover, secret), real_loop, bandwidth},
+        dialler{terms, to_bytes(secret)} {}
 
   Loop& loop;
   asio::io_context& context;
   LinkTerms terms;
+  Dialler dialler;
   std::string host;                // where it listens
   std::vector<Address> addresses;  // what that means now
   std::optional<Address> advertised;
   std::optional<Address> added;
   bool has_new_address = false;  // which moved() has not reported yet
   std::optional<TcpListener> listener;
+  std::optional<LanBeacon> beacon;
 };
 
 Result<std::unique_ptr<TcpTransport>> TcpTransport::listen(RealLoop& loop, const Identity& identity,
@@ -47,10 +53,17 @@ TcpTransport::~TcpTransport() = default;
 
 void TcpTransport::stop_listening() {
   if (state_->listener) state_->listener->stop();
+  state_->beacon.reset();
 }
 
 void TcpTransport::advertise(Address address) {
   MOSHPIT_ASSERT(state_->listener);
+  const std::vector<Address>& own = state_->addresses;
+  if (!own.empty() && reach_of(own.front().host) == Reach::network &&
+      reach_of(address.host) == Reach::anywhere) {
+    state_->beacon.emplace(state_->terms.loop, state_->dialler.secret, address,
+                           state_->listener->port());
+  }
   state_->advertised = std::move(address);
   state_->has_new_address = true;
 }
@@ -79,8 +92,17 @@ std::vector<Address> TcpTransport::addresses() const {
 Task<Result<std::unique_ptr<Link>>> TcpTransport::dial(Address address,
                                                        std::optional<PeerId> expected,
                                                        Time deadline) {
-  return dial_address(state_->loop, state_->context, state_->terms, std::move(address), expected,
-                      deadline);
+  return dial_any_way(state_->dialler, std::move(address), expected, deadline);
+}
+
+std::unique_ptr<PunchPort> TcpTransport::open_port(const Address& helper) {
+  return open_tcp_port(state_->terms, helper);
+}
+
+Digest TcpTransport::new_secret() {
+  Digest secret{};
+  fill_unpredictably(secret);
+  return secret;
 }
 
 double TcpTransport::line_limit() const {

@@ -42,6 +42,8 @@ class TcpTransport final : public Transport {
   Task<Result<std::unique_ptr<Link>>> dial(Address address, std::optional<PeerId> expected,
                                            Time deadline) override;
   Task<std::unique_ptr<Link>> accept() override;
+  std::unique_ptr<PunchPort> open_port(const Address& helper) override;
+  Digest new_secret() override;
   double line_limit() const override;
 
  private:

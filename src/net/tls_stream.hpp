@@ -38,6 +38,7 @@ class TlsStream {
   TlsSession& session() { return session_; }
   const TlsSession& session() const { return session_; }
   const std::string& remote() const { return remote_; }
+  void set_remote(std::string remote) { remote_ = std::move(remote); }   // behind a proxy
   const asio::ip::tcp::endpoint& endpoint() const { return endpoint_; }  // the other side's
   int descriptor() { return socket_.native_handle(); }  // of the socket; -1 once it is closed
 

@@ -10,9 +10,12 @@
 
 #include "base/address.hpp"
 #include "base/bytes.hpp"
+#include "base/hash.hpp"
 #include "loop/task.hpp"
+#include "moshpit/path.hpp"
 #include "moshpit/result.hpp"
 #include "moshpit/time.hpp"
+#include "net/punch.hpp"
 #include "wire/frame.hpp"
 
 namespace moshpit {
@@ -34,8 +37,7 @@ class Link {
   // Where the other side was reached or came from, for a person to read.
   virtual std::string remote() const = 0;
 
-  // Whether it goes through helpers (tunnels.hpp).
-  virtual bool is_relayed() const { return false; }
+  virtual Path path() const { return Path::direct; }
 
   // Larger frames from the other side close the link. 64 KiB until the frame limit is raised.
   virtual void set_frame_limit(std::size_t bytes) = 0;
@@ -70,6 +72,19 @@ class Link {
   virtual Task<bool> drained(std::size_t bytes, Time deadline) = 0;
 };
 
+// A local port from which all connections of one Punch come. Its links outlive it.
+class PunchPort {
+ public:
+  virtual ~PunchPort() = default;
+
+  // Connects to the helper, which then knows the port's public address. Null if that fails.
+  virtual Task<std::unique_ptr<Link>> show_to(PeerId helper, Time deadline) = 0;
+  // In this machine's own network. Requires: show_to() has succeeded.
+  virtual Address local() const = 0;
+  // Dials the target and accepts from it. Null if no link comes of it.
+  virtual Task<std::unique_ptr<Link>> connect(Punch punch, Time deadline) = 0;
+};
+
 class Transport {
  public:
   virtual ~Transport() = default;
@@ -89,6 +104,12 @@ class Transport {
 
   // The next link that somebody dialled and whose key is proven; null once the transport is closed.
   virtual Task<std::unique_ptr<Link>> accept() = 0;
+
+  // A new port, to be shown to the helper at this address. Null if there can be none.
+  virtual std::unique_ptr<PunchPort> open_port(const Address& helper) = 0;
+
+  // For a key. It is unpredictable, except in the simulator, which has to repeat itself.
+  virtual Digest new_secret() = 0;
 
   // Bytes on the wire that a byte of a bulk frame stands for. More than one only in a simulated
   // world, where a short vector stands for a long one: whoever measures lines counts those.

@@ -159,7 +159,7 @@ void Tunnel::put_in_order(Lane& lane) {
     const auto& [number, segment] = *lane.early.begin();
     if (number != lane.complete || segment.header.control > control_.complete) return;
     append(lane.partial, segment.payload);
-    is_broken_ = lane.partial.size() > message_limit + envelope_size;
+    is_broken_ = lane.partial.size() > message_limit + envelope_size + SealedFrame::overhead;
     if (segment.header.ends_frame && !is_broken_) {
       frames_.push_back(std::exchange(lane.partial, {}));
     }

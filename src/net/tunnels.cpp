@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "net/tunnel_cipher.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -14,6 +16,14 @@ constexpr std::size_t relay_budget = std::size_t{4} << 20;
 // More than a peer has links.
 constexpr std::size_t closed_tunnels_kept = 1024;
 
+Bytes tunnel_name(std::uint64_t number, const PeerId& self, const PeerId& peer, Role role) {
+  Bytes name = to_bytes("moshpit tunnel, version 2:");
+  append_little_endian(name, number);
+  append(name, (role == Role::dialler ? self : peer).bytes);
+  append(name, (role == Role::dialler ? peer : self).bytes);
+  return name;
+}
+
 }  // namespace
 
 // One end of a tunnel, as a Link. It hands out no frame before the other end has proved its key.
@@ -23,18 +33,13 @@ class Tunnels::End final : public Link {
       : owner_(&owner),
         loop_(owner.network_.loop()),
         key_(std::move(key)),
-        role_(role),
+        binding_(tunnel_name(key_.second, owner.network_.id(), key_.first, role)),
+        cipher_(owner.network_.credentials(), binding_, role,
+                owner.network_.transport().new_secret()),
         arrived_(loop_),
         moved_(loop_) {
-    const Credentials& credentials = owner.network_.credentials();
-    const bool dials = role == Role::dialler;
-    binding_ = to_bytes("moshpit tunnel, version 1:");
-    append_little_endian(binding_, key_.second);
-    append(binding_, (dials ? credentials.id() : peer()).bytes);
-    append(binding_, (dials ? peer() : credentials.id()).bytes);
     for (const PeerId& helper : owner.helpers_) tunnel_.route_up(helper);
-    const TunnelProof proof{credentials.public_key(), credentials.sign(statement_of(role))};
-    tunnel_.send(encode(proof), false);
+    tunnel_.send(cipher_.proof(), false);
   }
   End(const End&) = delete;
   End& operator=(const End&) = delete;
@@ -69,7 +74,7 @@ class Tunnels::End final : public Link {
   const PeerId& peer() const override { return key_.first; }
   const Bytes& binding() const override { return binding_; }
   std::string remote() const override { return "a helper"; }
-  bool is_relayed() const override { return true; }
+  Path path() const override { return Path::relayed; }
   void set_frame_limit(std::size_t bytes) override { frame_limit_ = bytes; }
   std::size_t backlog() const override { return tunnel_.unsent(); }
   std::optional<std::size_t> on_its_way() override { return tunnel_.unacknowledged(); }
@@ -78,17 +83,16 @@ class Tunnels::End final : public Link {
 
   void send(Frame frame, Priority priority) override {
     if (has_ended_) return;
-    tunnel_.send(std::move(frame).joined(), priority == Priority::bulk);
+    unsealed_.emplace_back(std::move(frame).joined(), priority == Priority::bulk);
     flush();
   }
 
   Task<std::optional<Bytes>> receive() override {
     while (owner_ != nullptr) {
       auto frame = tunnel_.next_frame();
-      if (frame && frame->size() > frame_limit_) break;
-      if (frame && is_proven_) co_return frame;
-      if (frame) is_proven_ = proves_their_key(*frame);
-      if (frame ? !is_proven_ : has_ended_) break;
+      if (frame && frame->size() > frame_limit_ + SealedFrame::overhead) break;
+      if (frame && cipher_.is_ready()) co_return opened(*std::move(frame));
+      if (frame ? !take_proof(*frame) : has_ended_) break;
       if (frame) continue;
       arrived_.reset();
       co_await arrived_.wait();  // no deadline: the conversation ends a silent link
@@ -105,21 +109,24 @@ class Tunnels::End final : public Link {
   }
 
  private:
-  Bytes statement_of(Role signer) const {
-    Bytes statement = binding_;
-    append_little_endian(statement, static_cast<std::uint8_t>(signer));
-    return statement;
+  bool take_proof(ByteView frame) {
+    if (!cipher_.take_proof(frame, peer())) owner_->has_seen_damage_ = true;
+    flush();
+    return cipher_.is_ready();
   }
 
-  bool proves_their_key(ByteView frame) const {
-    const auto proof = decode_tunnel_proof(frame);
-    return proof && peer_id_of(proof->public_key) == peer() &&
-           owner_->network_.credentials().verify(proof->public_key, statement_of(opposite(role_)),
-                                                 proof->signature);
+  std::optional<Bytes> opened(Bytes frame) {
+    auto plain = cipher_.open(std::move(frame));
+    if (!plain) owner_->has_seen_damage_ = true;
+    return plain;
   }
 
   // A packet for a helper whose link is closing is lost, and is sent again when that has closed.
   void flush() {
+    for (; cipher_.is_ready() && !unsealed_.empty(); unsealed_.pop_front()) {
+      auto& [frame, is_bulk] = unsealed_.front();
+      tunnel_.send(cipher_.seal(std::move(frame), is_bulk), is_bulk);
+    }
     if (owner_ != nullptr) {
       for (Tunnel::Packet& packet : tunnel_.take_packets(owner_->window_of(tunnel_))) {
         packet.header.peer = peer();
@@ -139,11 +146,11 @@ class Tunnels::End final : public Link {
   Tunnels* owner_;
   Loop& loop_;
   Key key_;
-  Role role_;
   Bytes binding_;
+  TunnelCipher cipher_;
+  std::deque<std::pair<Bytes, bool>> unsealed_;  // until the other end has proved its key
   Tunnel tunnel_;
   std::size_t frame_limit_ = std::size_t{64} << 10;
-  bool is_proven_ = false;
   bool has_ended_ = false;
   Time last_moved_{};
   Event arrived_;

@@ -2,8 +2,7 @@
 // any other link. Pure parts: tunnel.hpp; forwarder.hpp is the helper's side. One thread: the
 // loop's.
 //
-// Each end signs the tunnel's number, so a helper cannot open one in another peer's name. It can
-// read and change what it passes on (docs/security.md).
+// A helper can neither read nor change what it passes on (tunnel_cipher.hpp).
 #pragma once
 
 #include <cstddef>
@@ -34,6 +33,8 @@ class Tunnels final : public Service {
   const std::set<PeerId>& helpers() const { return helpers_; }
   // Is set when a helper connects.
   Event& new_helper() { return new_helper_; }
+  // Whether a tunnel has ended because a frame was changed on its way.
+  bool has_seen_damage() const { return has_seen_damage_; }
 
   Task<Bytes> answer(Contact from, Bytes question) override;
   void hear(const PeerId& from, Bytes message) override;
@@ -51,6 +52,7 @@ class Tunnels final : public Service {
   Network& network_;
   std::set<PeerId> helpers_;
   Event new_helper_;
+  bool has_seen_damage_ = false;
   std::map<Key, End*> ends_;  // the network owns them
   std::deque<Key> closed_;    // the latest, whose first segment may still come through a helper
 };

@@ -7,6 +7,9 @@
 #include <vector>
 
 #include "net/forwarder.hpp"
+#include "net/port_witness.hpp"
+#include "net/puncher.hpp"
+#include "net/tunnel_cipher.hpp"
 #include "test/support/network_test_swarm.hpp"
 
 namespace moshpit {
@@ -19,13 +22,30 @@ struct TunnellingMember {
       : member(host, std::move(membership)), tunnels(member.network) {}
   Member member;
   Tunnels tunnels;
+  Puncher puncher{member.network};
 };
 
-struct ForwardingMember {
+// It lets a test see and change the packets.
+struct ForwardingMember final : Service {
   ForwardingMember(sim::Host& host, Membership membership)
-      : member(host, std::move(membership)), forwarder(member.network) {}
+      : member(host, std::move(membership)), forwarder(member.network) {
+    member.network.stop_serving(Protocol::relay);
+    member.network.serve(Protocol::relay, *this);
+  }
+  Task<Bytes> answer(Contact from, Bytes question) override {
+    return forwarder.answer(std::move(from), std::move(question));
+  }
+  void hear(const PeerId& from, Bytes packet) override {
+    meddle(packet);
+    forwarder.hear(from, std::move(packet));
+  }
+  void connected(const PeerId& peer) override { forwarder.connected(peer); }
+  void disconnected(const PeerId& peer, LinkEnd end) override { forwarder.disconnected(peer, end); }
+
   Member member;
   Forwarder forwarder;
+  PortWitness witness{member.network};
+  std::function<void(Bytes&)> meddle = [](Bytes&) {};
 };
 
 // Host 0 is the helper.
@@ -34,14 +54,16 @@ struct ThroughAHelper : testing::Test {
     Membership membership = test_membership();
     membership.observer = membership.helper = true;
     sim::Host& host = world.add_host();
-    helper = &host.start<ForwardingMember>(host, membership).member;
+    relay = &host.start<ForwardingMember>(host, membership);
+    helper = &relay->member;
   }
 
   Member& add(sim::HostOptions options = {.outbound_only = true}) {
     Membership membership = test_membership();
     membership.outbound_only = options.outbound_only;
     sim::Host& host = world.add_host(options);
-    Member& member = host.start<TunnellingMember>(host, membership).member;
+    latest = &host.start<TunnellingMember>(host, membership);
+    Member& member = latest->member;
     member.connect_to(world.host(0).address());
     run_for(1s);
     return member;
@@ -63,6 +85,8 @@ struct ThroughAHelper : testing::Test {
 
   sim::World world{1};
   Member* helper = nullptr;
+  ForwardingMember* relay = nullptr;
+  TunnellingMember* latest = nullptr;
 };
 
 TEST_F(ThroughAHelper, APeerThatLeavesDeliversEverythingAndSaysSo) {
@@ -131,6 +155,52 @@ TEST_F(ThroughAHelper, OneSenderFillsItsBudgetAtTheHelperAndNoMore) {
   EXPECT_EQ(receivers[0]->heard.size(), 16U);
 }
 
+TEST_F(ThroughAHelper, ItFindsNoTensorAndAFlippedByteIsDetected) {
+  Member& one = add();
+  const Member& other = add();
+  link(one, other.network.self());
+  const std::vector<float> tensor(50000, 1.5F);
+  const ByteView bytes = std::as_bytes(std::span(tensor));
+  const auto send = [&] {
+    one.network.tell(other.network.id(), Protocol::match, to_bytes(bytes), Priority::bulk);
+    run_for(1s);
+  };
+  Bytes carried;
+  relay->meddle = [&](Bytes& packet) { append(carried, packet); };
+  send();
+  EXPECT_GT(carried.size(), bytes.size());
+  EXPECT_TRUE(std::ranges::search(carried, bytes.first(8)).empty());
+  EXPECT_LT(one.network.counters().bytes_sent, bytes.size() * 11 / 10) << "they count once";
+  EXPECT_FALSE(latest->tunnels.has_seen_damage());
+  relay->meddle = [](Bytes& packet) {
+    if (packet.size() > 1000) packet[500] ^= std::byte{1};
+  };
+  send();
+  EXPECT_EQ(other.heard, std::vector{std::string(as_text(bytes))});
+  EXPECT_EQ(other.ends, std::vector{LinkEnd::lost});
+  EXPECT_TRUE(latest->tunnels.has_seen_damage());
+}
+
+TEST_F(ThroughAHelper, APairMovesToItsBestPathAndLosesNothingOnTheWay) {
+  const sim::HostOptions random_ports{.outbound_only = true};
+  const sim::HostOptions kept_ports{.outbound_only = true, .keeps_ports = true};
+  const sim::HostOptions at_home{.outbound_only = true, .house = 1};
+  for (const auto& [options, path] : {std::pair(random_ports, Path::relayed),
+                                      {kept_ports, Path::punched},
+                                      {at_home, Path::lan}}) {
+    Member& one = add(options);
+    const Member& other = add(options);
+    one.connect(other.network.self());
+    while (!one.network.connected(other.network.id())) run_for(1ms);
+    EXPECT_EQ(one.network.path_to(other.network.id()), Path::relayed);
+    for (int i = 0; i < 30; ++i, run_for(5ms)) send_bulk(one, other, 1);
+    run_for(10s);
+    EXPECT_EQ(other.network.path_to(one.network.id()), path);
+    EXPECT_EQ(other.heard.size(), 30U);
+    EXPECT_TRUE(other.lost.empty());
+  }
+}
+
 TEST_F(ThroughAHelper, AHelperCannotOpenATunnelInAnotherPeersName) {
   const Member& victim = add();
   sim::Host& host = world.add_host();
@@ -143,12 +213,11 @@ TEST_F(ThroughAHelper, AHelperCannotOpenATunnelInAnotherPeersName) {
     closed = closed || (header && header->kind == RelayKind::close);
   });
   const auto is_refused = [&](const Credentials& signer, std::uint64_t tunnel) {
-    Bytes statement = to_bytes("moshpit tunnel, version 1:");
+    Bytes statement = to_bytes("moshpit tunnel, version 2:");
     append_little_endian(statement, tunnel);
     append(statement, named.network.id().bytes);
     append(statement, victim.network.id().bytes);
-    statement.push_back(static_cast<std::byte>(Role::dialler));
-    Bytes packet = encode(TunnelProof{signer.public_key(), signer.sign(statement)});
+    Bytes packet = TunnelCipher(signer, statement, Role::dialler, sha256(statement)).proof();
     append_relay_header(packet, {RelayKind::control, named.network.id(), tunnel, 0, 0, 0, true});
     helper->network.tell(victim.network.id(), Protocol::relay, packet, Priority::control);
     run_for(1s);

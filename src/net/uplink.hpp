@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "moshpit/bandwidth_limit.hpp"
+#include "moshpit/path.hpp"
 #include "moshpit/time.hpp"
 #include "net/pace.hpp"
 #include "net/tcp_progress.hpp"
@@ -66,6 +67,7 @@ struct Bandwidth {
   TokenBucket down;
   std::size_t parallel_connections = 0;
   std::map<std::string, TcpLink*> accepted;  // by name: the links that connections may join
+  std::map<std::string, Path> last_paths;    // by address, and only where a proxy is set
 };
 
 }  // namespace moshpit

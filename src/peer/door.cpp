@@ -303,6 +303,7 @@ Snapshot Peer::Door::snapshot() {
       snapshot.addresses.push_back(address.text());
     }
     snapshot.advice = participant.advice();
+    snapshot.helper_trouble = participant.helper_trouble();
     snapshot.partition = notices_.about_partition();
     for (const Contact& peer : network.connected_peers()) {
       if (!network.is_observer(peer.id)) snapshot.connected.push_back(peer.id);

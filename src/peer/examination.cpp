@@ -10,6 +10,8 @@
 #include "moshpit/meeting.hpp"
 #include "net/bandwidth_probe.hpp"
 #include "net/dial_back.hpp"
+#include "net/puncher.hpp"
+#include "net/tunnels.hpp"
 #include "peer/standings.hpp"
 #include "transfer/catch_up.hpp"
 #include "wire/meeting_messages.hpp"
@@ -22,6 +24,8 @@ constexpr Duration examination_timeout = std::chrono::seconds(15);
 // A meeting point names the members that check in after its visitor, which each does within 2 s.
 constexpr int check_ins_to_find_a_run = 6;
 constexpr Duration between_looks_for_a_run = std::chrono::milliseconds(500);
+
+constexpr Duration first_punch_takes = std::chrono::seconds(5);
 
 // A large run would give a long report, and notice the probes.
 constexpr std::size_t most_peers_examined = 16;
@@ -140,6 +144,11 @@ class Examiner {
     peer.reached = true;
     if (network_.is_observer(id)) peer.kind = PeerKind::observer;
     if (network_.is_helper(id)) peer.kind = PeerKind::helper;
+    const Time punched_by = network_.loop().now() + first_punch_takes;
+    while (network_.is_relayed(id) && network_.loop().now() < punched_by) {
+      co_await network_.loop().sleep_for(between_looks_for_a_run);
+    }
+    peer.path = network_.path_to(id).value_or(Path::relayed);
     for (int i = 0; i < round_trips_timed; ++i) co_await time_round_trip(peer);
   }
 
@@ -158,7 +167,7 @@ class Examiner {
     if (network_.listening().empty()) co_return;
     std::vector<Contact> witnesses;
     for (const ExaminedPeer& peer : found_.peers) {
-      if (peer.reached) witnesses.push_back(peer.contact);
+      if (peer.reached && can_judge(network_, peer.contact.id)) witnesses.push_back(peer.contact);
     }
     put_outsiders_first(network_, witnesses);
     witnesses.resize(std::min(witnesses.size(), most_dial_backs));
@@ -184,11 +193,14 @@ class Examiner {
           co_await measure_bandwidth(network_, peer.contact, ProbeDirection::download);
       peer.upload = up;
       peer.download = down;
+      if (up == 0 && down == 0 && measured > 1) break;  // each failure takes seconds
     }
   }
 
   Network& network_;
   Invite invite_;
+  Tunnels tunnels_{network_};
+  Puncher puncher_{network_};
   KademliaDirectory directory_;
   Examination found_;
   std::map<std::size_t, Contact> answering_;  // by the index of the address in the invite

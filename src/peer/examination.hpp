@@ -11,6 +11,7 @@
 #include "base/address.hpp"
 #include "loop/task.hpp"
 #include "moshpit/invite.hpp"
+#include "moshpit/path.hpp"
 #include "moshpit/run_plan.hpp"
 #include "moshpit/time.hpp"
 
@@ -30,8 +31,9 @@ struct ExaminedPeer {
   PeerKind kind = PeerKind::trainer;
   bool reached = false;
   std::optional<Duration> round_trip{};
-  std::optional<double> upload{};  // bytes per second
+  std::optional<double> upload{};  // as measure_bandwidth()
   std::optional<double> download{};
+  Path path = Path::direct;
 };
 
 struct Examination {

@@ -49,11 +49,38 @@ Task<> HelperContacts::keep(Contact helper) {
     const Time next = loop.now() + between_helper_visits;
     if (const auto present = network_.contact_of(helper.id)) helper = *present;
     const auto linked = co_await network_.connect(helper, next);
+    note(helper);
     if (linked) seen = loop.now();
     if (linked) co_await visit(helper);
     co_await loop.sleep_until(next);
   }
   kept_.erase(helper.id);
+  if (!tunnels_.helpers().empty() && !helper.addresses.empty())
+    lost_.erase(helper.addresses.front());
+}
+
+void HelperContacts::note(const Contact& helper) {
+  if (!helper.addresses.empty()) lost_.insert(helper.addresses.front());
+  for (const PeerId& present : tunnels_.helpers()) {
+    const Contact contact = network_.contact_of(present).value_or(Contact());
+    for (const Address& address : contact.addresses) lost_.erase(address);
+  }
+}
+
+std::string HelperContacts::trouble() const {
+  std::string text;
+  for (const Address& address : lost_)
+    text += "The helper at " + address.text() + " does not answer. ";
+  if (!text.empty()) {
+    text += tunnels_.helpers().empty()
+                ? "Until you start 'moshpit helper' again, a peer behind NAT averages only with "
+                  "peers that have an open port, or that it is connected to directly."
+                : "Another helper takes its place.";
+  }
+  if (!tunnels_.has_seen_damage()) return text;
+  return text + (text.empty() ? "" : " ") +
+         "Data that came through a helper had been changed, and was discarded: check or replace "
+         "that machine.";
 }
 
 // A large run's routing table may have no room for the helper, and does not need it.

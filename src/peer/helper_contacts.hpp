@@ -4,6 +4,7 @@
 #pragma once
 
 #include <set>
+#include <string>
 
 #include "directory/kademlia.hpp"
 #include "loop/task.hpp"
@@ -17,9 +18,13 @@ class HelperContacts {
  public:
   HelperContacts(Network& network, Tunnels& tunnels, KademliaDirectory& directory);
 
+  // Snapshot::helper_trouble.
+  std::string trouble() const;
+
  private:
   Task<> notice_helpers();
   Task<> keep(Contact helper);
+  void note(const Contact& helper);
   Task<> visit(Contact helper);
   Task<> meet_guests(Contact helper);
 
@@ -27,6 +32,7 @@ class HelperContacts {
   Tunnels& tunnels_;
   KademliaDirectory& directory_;
   std::set<PeerId> kept_;
+  std::set<Address> lost_;  // a restarted helper has the same address, and another id
   TaskGroup tasks_;
 };
 

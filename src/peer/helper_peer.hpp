@@ -16,6 +16,7 @@
 #include "net/dial_back.hpp"
 #include "net/forwarder.hpp"
 #include "net/network.hpp"
+#include "net/port_witness.hpp"
 #include "peer/meeting_point.hpp"
 
 namespace moshpit {
@@ -78,6 +79,7 @@ class HelperPeer {
   DialBack dial_back_;
   KademliaDirectory directory_;
   Forwarder forwarder_;
+  PortWitness witness_{network_};
   BandwidthProbe probe_{network_};
   MeetingPoint meeting_point_;
   std::vector<bool> is_self_;          // for each entrance

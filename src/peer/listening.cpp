@@ -10,10 +10,16 @@
 namespace moshpit {
 namespace {
 
-// Only where the invite names IPv6 numbers are there members that have no IPv4.
+bool means_ipv6(const std::string& host) {
+  return !host.empty() && host != "localhost" && has_ipv6_address(host);
+}
+
+// Only then are there members that have no IPv4.
 bool names_ipv6(const Invite& invite) {
-  return std::ranges::any_of(invite.addresses,
-                             [](const std::string& address) { return address.starts_with('['); });
+  return std::ranges::any_of(invite.addresses, [](const std::string& text) {
+    const auto address = Address::parse(text);
+    return address && means_ipv6(address->host);
+  });
 }
 
 // An address that cannot be read counts as having one, so that its error is not hidden.
@@ -40,7 +46,7 @@ std::string where_to_listen(const PeerOptions& options, const Invite* joins) {
   if (!listen && !options.listen.empty()) return options.listen;
   if (listen || advertised) {
     const TypedAddress outside = advertised ? *advertised : TypedAddress();
-    const bool is_ipv6 = meets_ipv6 || outside.host.find(':') != std::string::npos;
+    const bool is_ipv6 = meets_ipv6 || means_ipv6(outside.host);
     const TypedAddress given = listen ? *listen : TypedAddress();
     return given.completed(is_ipv6 ? "::" : "0.0.0.0", outside.port.value_or(0)).text();
   }

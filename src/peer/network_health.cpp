@@ -28,6 +28,12 @@ void add_network_health(const Network& network, PeerHealth& health) {
   }
   // The record takes only a few. Those behind a relay are alive, and the others may have died.
   std::ranges::stable_sort(health.unreached, std::greater(), &UnreachedPeer::is_relayed);
+  for (const Contact& peer : network.connected_peers()) {
+    const Path path = network.path_to(peer.id).value_or(Path::direct);
+    if (path == Path::direct || network.is_observer(peer.id)) continue;
+    health.paths.push_back({peer.id.leading(), path});
+  }
+  std::ranges::stable_sort(health.paths, std::greater(), &PeerPath::path);
 }
 
 Task<std::vector<Standing>> look_up_helpers(Loop& loop, Directory& directory, RunId run) {

@@ -18,6 +18,7 @@
 #include "net/bandwidth_probe.hpp"
 #include "net/dial_back.hpp"
 #include "net/network.hpp"
+#include "net/puncher.hpp"
 #include "net/tunnels.hpp"
 #include "peer/attendance.hpp"
 #include "peer/bulletins.hpp"
@@ -101,6 +102,7 @@ class Participant {
   bool is_member() const { return averager_.has_value(); }
   // Why others cannot connect to this peer and what to do about it; empty unless they cannot.
   std::string advice() const { return dial_back_.advice(); }
+  std::string helper_trouble() const { return helper_contacts_ ? helper_contacts_->trouble() : ""; }
   Network& network() { return network_; }
   const Network& network() const { return network_; }
   Bulletins& bulletins() { return bulletins_; }
@@ -124,6 +126,7 @@ class Participant {
   std::string name_;
   Network network_;
   Tunnels tunnels_;
+  Puncher puncher_{network_};
   DialBack dial_back_;
   BandwidthProbe probe_{network_};
   Bulletins bulletins_{network_};

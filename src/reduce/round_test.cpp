@@ -68,6 +68,8 @@ class TestTransport final : public Transport {
                                            Time deadline) override {
     return real_.dial(std::move(address), expected, deadline);
   }
+  std::unique_ptr<PunchPort> open_port(const Address& /*helper*/) override { return nullptr; }
+  Digest new_secret() override { return {}; }
   Task<std::unique_ptr<Link>> accept() override {
     auto link = co_await real_.accept();
     if (link) link = make_(std::move(link), loop_);

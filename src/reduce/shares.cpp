@@ -43,11 +43,13 @@ double median_of(std::vector<double> lines) {
   return *middle;
 }
 
-// A slice of a relayed member would load the helpers, so it owns one only if nobody else can.
+// The slice of a member with relayed links would pass the helpers, whose bandwidth no round has
+// measured. So it owns one only if nobody has an open port.
 bool may_own(const Group& group, std::size_t member) {
-  const auto is_direct = [](const Contact& one) { return !one.addresses.empty(); };
+  const auto is_open = [](const Contact& one) { return !one.addresses.empty(); };
   const Contact& contact = group.members[member];
-  return is_direct(contact) || (contact.relayed && std::ranges::none_of(group.members, is_direct));
+  return is_open(contact) || contact.punches ||
+         (contact.relayed && std::ranges::none_of(group.members, is_open));
 }
 
 // Of those that may own something. Whose line is not known yet may have one that holds everybody

@@ -16,10 +16,10 @@ namespace moshpit {
 // Requires: somebody owns something.
 std::vector<double> balanced_shares(const std::vector<double>& bandwidths);
 
-// Of the group's members; they sum up to 1. Who accepts no connections owns nothing, but the first
-// member everything if nobody does. Lines that differ by less than a measurement does count as
-// equal, and none for more than a few times the median. Whose line is not known yet owns nothing if
-// most are known, and else counts as the median.
+// Of the group's members; they sum up to 1. Whom the others cannot reach owns nothing, but the
+// first member everything if that is all. Lines that differ by less than a measurement does count
+// as equal, and none for more than a few times the median. Whose line is not known yet owns nothing
+// if most are known, and else counts as the median.
 std::vector<double> shares_of(const Group& group);
 
 // The largest (1 + (n-2) w_i) / b_i, in seconds a byte of the vector; 0 for a peer alone. Nobody

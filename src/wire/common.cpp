@@ -15,6 +15,7 @@ void to_wire(const Contact& contact, wire::Contact& out) {
   out.set_id(to_wire(contact.id));
   to_wire(contact.addresses, *out.mutable_addresses());
   out.set_relayed(contact.relayed);
+  out.set_punches(contact.punches);
 }
 
 void to_wire(const std::vector<Address>& addresses,
@@ -41,7 +42,7 @@ std::optional<Contact> contact_from_wire(const wire::Contact& message) {
   auto addresses = addresses_from_wire(message.addresses());
   if (!id || !addresses) return std::nullopt;
   const bool relayed = message.relayed() && addresses->empty();
-  return Contact{*id, *std::move(addresses), relayed};
+  return Contact{*id, *std::move(addresses), relayed, relayed && message.punches()};
 }
 
 }  // namespace moshpit

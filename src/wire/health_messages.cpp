@@ -66,6 +66,31 @@ void read_other_peers(const wire::PeerHealth& message, PeerHealth& health) {
   }
 }
 
+void write_paths(const PeerHealth& health, wire::PeerHealth& message) {
+  for (std::size_t i = 0; i < std::min(health.paths.size(), PeerHealth::most_paths); ++i) {
+    message.add_path_peers(health.paths[i].peer);
+    message.mutable_paths()->push_back(static_cast<char>(health.paths[i].path));
+  }
+}
+
+std::vector<PeerPath> read_paths(const wire::PeerHealth& message) {
+  std::vector<PeerPath> paths;
+  for (const std::uint64_t peer : message.path_peers()) {
+    if (paths.size() == std::min(message.paths().size(), PeerHealth::most_paths)) break;
+    const auto number = static_cast<std::uint8_t>(message.paths()[paths.size()]);
+    if (number > static_cast<std::uint8_t>(Path::relayed)) break;
+    paths.push_back({peer, static_cast<Path>(number)});
+  }
+  return paths;
+}
+
+void shorten(wire::PeerHealth& message) {
+  while (message.ByteSizeLong() > health_size_limit && message.unreached_size() > 0) {
+    message.mutable_unreached()->RemoveLast();
+  }
+  if (message.ByteSizeLong() > health_size_limit) message.clear_waiting_for();
+}
+
 void write_cadence(const Cadence& cadence, wire::Cadence& message) {
   message.set_period(to_microseconds(cadence.period));
   message.set_local_step(to_microseconds(cadence.local_step));
@@ -118,9 +143,8 @@ Bytes encode(const PeerHealth& health) {
   if (health.time_use.total() > 0) {
     for (const double one : health.time_use.seconds) message.add_time_use(static_cast<float>(one));
   }
-  while (message.ByteSizeLong() > health_size_limit && message.unreached_size() > 0) {
-    message.mutable_unreached()->RemoveLast();
-  }
+  write_paths(health, message);
+  shorten(message);
   return serialise(message);
 }
 
@@ -149,6 +173,7 @@ std::optional<PeerHealth> decode_health(ByteView bytes) {
   }
   if (message.has_cadence()) health.cadence = read_cadence(message.cadence());
   health.position = message.position();
+  health.paths = read_paths(message);
   health.time_use = read_time_use(message);
   return health;
 }

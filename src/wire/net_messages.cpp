@@ -73,6 +73,7 @@ Bytes encode(const Whereabouts& whereabouts) {
   wire::Whereabouts message;
   to_wire(whereabouts.addresses, *message.mutable_addresses());
   message.set_relayed(whereabouts.relayed);
+  message.set_punches(whereabouts.punches);
   return serialise(message);
 }
 
@@ -100,7 +101,7 @@ std::optional<Whereabouts> decode_whereabouts(ByteView bytes) {
   auto addresses = addresses_from_wire(message.addresses());
   if (!addresses) return std::nullopt;
   const bool relayed = message.relayed() && addresses->empty();
-  return Whereabouts{*std::move(addresses), relayed};
+  return Whereabouts{*std::move(addresses), relayed, relayed && message.punches()};
 }
 
 std::optional<DialBackQuestion> decode_dial_back_question(ByteView bytes) {

@@ -45,14 +45,33 @@ Bytes encode(const TunnelProof& proof) {
   Bytes bytes{static_cast<std::byte>(proof.public_key.size())};
   append(bytes, proof.public_key);
   append(bytes, proof.signature);
+  append(bytes, proof.key_share);
   return bytes;
 }
 
 std::optional<TunnelProof> decode_tunnel_proof(ByteView bytes) {
-  if (bytes.empty()) return std::nullopt;
+  Digest share{};
+  if (bytes.size() <= share.size()) return std::nullopt;
+  std::ranges::copy(bytes.last(share.size()), share.begin());
+  bytes = bytes.first(bytes.size() - share.size());
   const auto key_size = std::to_integer<std::size_t>(bytes.front());
   if (bytes.size() <= key_size) return std::nullopt;
-  return TunnelProof{to_bytes(bytes.subspan(1, key_size)), to_bytes(bytes.subspan(1 + key_size))};
+  return TunnelProof{to_bytes(bytes.subspan(1, key_size)), to_bytes(bytes.subspan(1 + key_size)),
+                     share};
+}
+
+Bytes encode(const SealedFrame& trailer) {
+  Bytes bytes;
+  append_little_endian(bytes, trailer.control_frames);
+  bytes.push_back(static_cast<std::byte>(trailer.is_bulk));
+  bytes.resize(SealedFrame::overhead);
+  return bytes;
+}
+
+std::optional<SealedFrame> decode_sealed_frame(ByteView frame) {
+  if (frame.size() < SealedFrame::overhead) return std::nullopt;
+  const ByteView trailer = frame.last(SealedFrame::overhead).first(SealedFrame::trailer_size);
+  return SealedFrame{read_little_endian<std::uint64_t>(trailer), trailer.back() != std::byte{0}};
 }
 
 Bytes encode(const HelperGuests& guests) {

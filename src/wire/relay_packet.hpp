@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "base/hash.hpp"
 #include "moshpit/ids.hpp"
 
 namespace moshpit {
@@ -51,7 +52,22 @@ std::optional<RelayHeader> decode_relay_header(ByteView packet);
 struct TunnelProof {
   Bytes public_key;
   Bytes signature;
+  Digest key_share{};  // an ephemeral X25519 key
 };
+
+// Every later frame is its ciphertext, this as u64 and u8, and a tag that covers both.
+struct SealedFrame {
+  static constexpr std::size_t trailer_size = 9;
+  static constexpr std::size_t tag_size = 16;
+  static constexpr std::size_t overhead = trailer_size + tag_size;
+
+  std::uint64_t control_frames = 0;  // that were sent before it
+  bool is_bulk = false;
+};
+
+// With room for the tag.
+Bytes encode(const SealedFrame& trailer);
+std::optional<SealedFrame> decode_sealed_frame(ByteView frame);
 
 Bytes encode(const TunnelProof& proof);
 std::optional<TunnelProof> decode_tunnel_proof(ByteView bytes);

@@ -48,8 +48,8 @@ BANNED_IN_PRODUCT = [
     (r"\bNDEBUG\b", ALL_BUT_TESTS, r"$^", "one code for every build"),
     (r"\bgetenv\b", ALL_BUT_TESTS,
      r"app/(options/layers|system/terminal)\.cpp|src/run/invite_lookup\.cpp|"
-     r"src/base/(spill_file|typed_path)\.cpp",
-     "no setting comes from the environment but the program's options, paths and TMPDIR"),
+     r"src/base/(spill_file|typed_path)\.cpp|src/net/proxy\.cpp",
+     "no setting comes from the environment but options, paths, TMPDIR and the proxy"),
     (r"\bunordered_(multi)?(map|set)\b",
      r"src/(?!base/|loop/|codec/|torch/)|sim/|" + EXPERIMENTS, r"$^",
      "its order differs between libraries and runs"),
