@@ -158,6 +158,9 @@ if(NOT MOSHPIT_SANITIZE)
   add_test(NAME nat_helper COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/helper_test.py
            $<TARGET_FILE:moshpit_program>)
   set_tests_properties(nat_helper PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77 COST 250)
+  add_test(NAME nat_paths COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/paths_test.py
+                                  $<TARGET_FILE:moshpit_program>)
+  set_tests_properties(nat_paths PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77 COST 250)
   add_test(NAME nat_reachability COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/reachability_test.py
            $<TARGET_FILE:moshpit_program>)
   set_tests_properties(nat_reachability PROPERTIES TIMEOUT ${patience} SKIP_RETURN_CODE 77 COST 250)
@@ -187,7 +190,7 @@ moshpit_stage(style TESTS tidy tidy_planted lint_planted snippets TARGETS moshpi
 moshpit_stage(sweeps TESTS scenario_traces training_checker_on_a_grid)
 moshpit_stage(processes TARGETS moshpit_lab
               TESTS loopback loopback_aliases loopback_address loopback_divergence loopback_page loopback_invite
-                    loopback_doctor nat_helper nat_reachability embedding missing_packages cli_reference)
+                    loopback_doctor nat_helper nat_paths nat_reachability embedding missing_packages cli_reference)
 moshpit_stage(lab TARGETS moshpit_lab wide_area_router
               TESTS failpoints swarm_of_1024 averaging_of_a_million loopback_simulate loopback_bench loopback_all_reduce)
 moshpit_stage(experiments TARGETS moshpit_lab TESTS loopback_experiment)

@@ -23,6 +23,7 @@ constexpr double least_complete_share = 0.5;
 constexpr double least_delay_to_report = 0.1;  // seconds
 constexpr double least_share_of_a_round = 0.4;
 constexpr double times_the_usual_delay = 2;
+constexpr double share_of_an_only_waiter = 0.75;
 
 constexpr Duration least_wait_to_report = std::chrono::seconds(1);
 constexpr std::size_t most_peers_named = 3;
@@ -215,7 +216,31 @@ const MemberStatus* slow_member(const Members& members, const Diagnosis& diagnos
   return is_slow ? &slowest : nullptr;
 }
 
-RunFinding finding_on_slow(const MemberStatus& member, const Delay& delay) {
+// If only one member gets the data late, the fault may as well be that one's download.
+const MemberStatus* only_waiter(const MemberStatus& slow, const Delay& delay,
+                                const Members& members) {
+  const auto wait_for_it = [&](const MemberStatus& one) {
+    const auto found = std::ranges::find(one.health.awaited, slow.id.leading(), &AwaitedPeer::peer);
+    return found == one.health.awaited.end() ? 0 : seconds(found->waited);
+  };
+  double all = 0;
+  for (const MemberStatus& one : members) all += wait_for_it(one);
+  const MemberStatus& longest = *std::ranges::max_element(members, {}, wait_for_it);
+  const bool is_alone = wait_for_it(longest) >= share_of_an_only_waiter * all;
+  return is_alone && delay.transfer > delay.arrival ? &longest : nullptr;
+}
+
+std::string link_between(const MemberStatus& from, const MemberStatus& to) {
+  return "the link from " + named(from).label() + " to " + named(to).label();
+}
+
+RunFinding finding_on_slow(const MemberStatus& member, const Delay& delay, const Members& members) {
+  if (const MemberStatus* waiter = only_waiter(member, delay, members)) {
+    return {"slow",
+            fmt::format("Each round waits {:.2f} s for {}. It is not known whether the upload or "
+                        "the download is slow: run 'moshpit doctor' on both machines.",
+                        delay.seconds(), link_between(member, *waiter))};
+  }
   const char* cause = delay.arrival >= delay.transfer
                           ? "It comes late to its groups: give it a smaller batch or micro-batch."
                           : "Its data arrives late: check its link, or use a smaller codec.";
@@ -252,14 +277,27 @@ std::string wait_of(const MemberStatus& waiter, const Members& members) {
 }
 
 std::string what_the_run_waits_for(const RunPlan& plan, const Members& members,
-                                   const MemberStatus* slow) {
+                                   const MemberStatus* slow, const Diagnosis& diagnosis) {
   if (members.empty()) return "a peer that trains";
   const auto has_begun = [](const MemberStatus& one) { return one.local_steps > 0; };
   if (members.size() < plan.members_to_begin && std::ranges::none_of(members, has_begun)) {
     return fmt::format("more peers: {} of {} are here", members.size(), plan.members_to_begin);
   }
   if (const MemberStatus* waiter = longest_waiter(members)) return wait_of(*waiter, members);
-  return slow ? named(*slow).label() + " in every round" : "nothing";
+  if (slow) {
+    const MemberStatus* waiter = only_waiter(*slow, diagnosis.delays.at(slow->id), members);
+    return (waiter ? link_between(*slow, *waiter) : named(*slow).label()) + " in every round";
+  }
+  const std::string downloading = labels_of(members, [](const MemberStatus& one) {
+    return one.health.activity == Activity::downloading &&
+           seconds(one.health.activity_time) >= seconds_to_judge;
+  });
+  if (!downloading.empty())
+    return "the model to reach " + downloading + ", while the others train on";
+  const bool rounds_fail =
+      std::ranges::count(diagnosis.findings, "incomplete", &RunFinding::kind) > 0;
+  return rounds_fail ? "an unknown cause of failing rounds: run 'moshpit doctor' on each machine"
+                     : "nothing";
 }
 
 }  // namespace
@@ -295,6 +333,7 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   diagnosis.rounds = recent_rounds_of(members);
   diagnosis.delays = delays_of(members);
   diagnosis.broken_paths = broken_paths_among(members, helpers);
+  diagnosis.paths = paths_among(members);
   diagnosis.checkpoint = newest_checkpoint_of(members);
   for (const MemberStatus& member : members) {
     diagnosis.time_use += member.health.time_use;
@@ -308,8 +347,9 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   compare_replicas(grid, members, diagnosis);
   report_weak_machines(members, diagnosis);
   const MemberStatus* slow = slow_member(members, diagnosis);
-  if (slow) diagnosis.findings.push_back(finding_on_slow(*slow, diagnosis.delays.at(slow->id)));
-  diagnosis.waiting_for = what_the_run_waits_for(plan, members, slow);
+  if (slow)
+    diagnosis.findings.push_back(finding_on_slow(*slow, diagnosis.delays.at(slow->id), members));
+  diagnosis.waiting_for = what_the_run_waits_for(plan, members, slow, diagnosis);
   return diagnosis;
 }
 

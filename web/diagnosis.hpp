@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "moshpit/peer.hpp"
+#include "web/pair_paths.hpp"
 
 namespace moshpit {
 
@@ -68,6 +69,7 @@ struct Diagnosis {
   std::uint64_t position = 0;
   std::uint64_t last_position = 0;
   TimeUse time_use{};  // of all members together
+  std::vector<PairPath> paths{};
 };
 
 Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,

@@ -58,7 +58,7 @@ void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
   run["replicas_agree"] = nullptr;
   if (diagnosis.replicas_agree) run["replicas_agree"] = *diagnosis.replicas_agree;
   run["checkpoint"] = json_of_checkpoint(diagnosis.checkpoint);
-  for (const char* list : {"unreachable", "findings", "helpers"}) {
+  for (const char* list : {"unreachable", "findings", "helpers", "paths"}) {
     run[list] = nlohmann::json::array();
   }
   for (const BrokenPath& path : diagnosis.broken_paths) {
@@ -67,6 +67,11 @@ void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
                                   {"address", path.address},
                                   {"relayed", path.is_relayed}});
   }
+  for (const PairPath& pair : diagnosis.paths) {
+    run["paths"].push_back(
+        {{"from", pair.one.text()}, {"to", pair.other.text()}, {"path", pair.path}});
+  }
+  run["path_lines"] = describe_paths(diagnosis.paths);
   for (const RunFinding& finding : diagnosis.findings) {
     run["findings"].push_back({{"kind", finding.kind}, {"sentence", finding.sentence}});
   }

@@ -105,6 +105,23 @@ TEST_F(DiagnosisTest, ASlowLinkIsBlamedOnItsPeerAlone) {
   EXPECT_TRUE(findings().starts_with("slow: Each round waits 0.40 s for c (63000000). Its data"));
 }
 
+TEST_F(DiagnosisTest, DataThatOnlyOnePeerGetsLateBlamesTheLinkBetweenTheTwo) {
+  members.resize(2);
+  a.largest_group = b.largest_group = 2;
+  b.awaited = {{members[0].id.leading(), 8s}};
+  EXPECT_EQ(diagnosis().waiting_for, "the link from a (61000000) to b (62000000) in every round");
+}
+
+TEST_F(DiagnosisTest, EachPairHasAPath) {
+  for (MemberStatus& member : members) member.addresses.clear();
+  a.paths = {{members[1].id.leading(), Path::relayed}};
+  b.paths = {{members[0].id.leading(), Path::punched}};
+  using Lines = std::vector<std::string>;
+  EXPECT_EQ(describe_paths(diagnosis().paths), (Lines{"none: a - c, b - c", "punched: a - b"}));
+  members[2].addresses = {"192.0.2.1:4000"};
+  EXPECT_EQ(describe_paths(diagnosis().paths), (Lines{"direct: a - c, b - c", "punched: a - b"}));
+}
+
 TEST_F(DiagnosisTest, EquallySlowLinksAreNobodysFault) {
   members.resize(2);
   a.largest_group = b.largest_group = 2;

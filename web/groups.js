@@ -1,11 +1,12 @@
 // Who meets whom: a circle for each grid key, and in it the peers that stand under that key.
 import { keep, make, set } from "/svg.js";
-import { colour } from "/words.js";
+import { brief, colour } from "/words.js";
 
 const width = 640;
 // Of a grid with more keys only those are drawn under which somebody stands.
 const mostKeys = 64;
 const largestGroup = 260;
+const longestLabel = 10;
 
 const groups = new Map();
 const peers = new Map();
@@ -60,9 +61,9 @@ function makeGroup(drawing) {
 
 function makePeer(drawing, peer) {
   const group = make(drawing, "g", "peer");
-  make(group, "title").textContent = peer;
+  make(group, "title");
   make(group, "circle").style.fill = colour(peer);
-  make(group, "text").textContent = peer.slice(0, 2);
+  make(group, "text");
   return group;
 }
 
@@ -73,15 +74,24 @@ function drawGroup(group, key, centre, radius, isEmpty) {
   label.textContent = key;
 }
 
+// Names such as "cluster-node-17" differ at their end.
+function shortened(name) {
+  const letters = [...name];
+  if (letters.length <= longestLabel) return name;
+  return `${letters.slice(0, 3).join("")}…${letters.slice(4 - longestLabel).join("")}`;
+}
+
 function drawPeer(member, centre, angle, distance, radius) {
   const group = peers.get(member.peer);
-  const [, circle, label] = group.children;
+  const [title, circle, label] = group.children;
   const x = centre.x + distance * Math.sin(angle);
   const y = centre.y - distance * Math.cos(angle);
   group.setAttribute("class", `peer ${member.state}`);
   group.style.transform = `translate(${x.toFixed(1)}px, ${y.toFixed(1)}px)`;
   circle.setAttribute("r", radius);
-  set(label, { y: 4, visibility: radius < 9 ? "hidden" : "visible" });
+  title.textContent = `${member.name} (${brief(member.peer)})`;
+  label.textContent = shortened(member.name || brief(member.peer));
+  set(label, { y: radius + 11, visibility: radius < 9 ? "hidden" : "visible" });
 }
 
 export function drawGroups(drawing, run) {
@@ -95,7 +105,7 @@ export function drawGroups(drawing, run) {
     const members = run.members.filter((member) => (member.place || "no group") === key);
     const distance = members.length === 1 ? largest * 0.62 : largest * 0.7;
     const room = (Math.PI * distance) / Math.max(members.length, 3);
-    const radius = Math.min(largest * 0.24, room * 0.8, 20);
+    const radius = Math.min(largest * 0.24, room * 0.6, 14);
     drawGroup(groups.get(key), key, centres.get(key), largest, members.length === 0);
     members.forEach((member, index) => {
       const angle = (2 * Math.PI * index) / members.length;

@@ -48,6 +48,8 @@ function drawHealth(run) {
   element("goodput").hidden = !run.goodput;
   show("cadence", run.auto?.sentence ?? "");
   element("cadence").hidden = !run.auto;
+  show("paths", `Paths: ${run.path_lines.join("; ")}.`);
+  element("paths").hidden = run.path_lines.length === 0;
   drawFindings(element("findings"), run.findings);
   element("helpers-card").hidden = run.helpers.length === 0;
   drawHelpers(element("helpers"), run.helpers);

@@ -54,9 +54,9 @@ void RunView::look(const std::vector<MemberStatus>& members, const Grid& grid,
   }
   hear_of_losses(members);
   look_for_the_quiet(now);
+  helpers_ = helpers;
   forget_those_gone(there);
   keep_moment();
-  helpers_ = helpers;
   diagnosis_ = diagnose(plan_, grid_, statuses(), helpers_);
   clock_.reached(steps_done(), now);
 }
@@ -115,7 +115,10 @@ void RunView::look_for_the_quiet(Time now) {
 void RunView::forget_those_gone(const std::set<PeerId>& there) {
   for (auto& [peer, member] : members_) {
     if (there.contains(peer) || ++member.looks_without_it < looks_until_gone) continue;
-    if (!member.lost) tell(peer, "gone", "left");
+    // All records also disappear when the last peer or helper that holds them is gone.
+    const bool is_known = !there.empty() || !helpers_.empty() || is_finished();
+    const char* const what = is_known ? "left" : "is out of sight: no peer or helper answers";
+    if (!member.lost) tell(peer, "gone", what);
   }
   std::erase_if(members_, [](const auto& entry) {
     return entry.second.looks_without_it >= looks_until_gone;

@@ -31,6 +31,7 @@ void print_finding(const Finding& finding, const Output& output) {
                        {"message", finding.message}, {"fix", finding.fix}};
   if (!finding.address.empty()) event["address"] = finding.address;
   if (!finding.peer.empty()) event["peer"] = finding.peer;
+  if (!finding.path.empty()) event["path"] = finding.path;
   for (const auto& [name, figure] : finding.figures) event[name] = figure;
   output.event(event);
   output.say(fmt::format("{:9}{}", severity_name(finding.severity), finding.message));

@@ -55,8 +55,10 @@ int export_weights(const ExportOptions& options) {
   for (const std::string& warning : file->warnings) output.warn(warning);
   if (weights->frozen > 0) {
     output.warn(fmt::format(
-        "The model has {} frozen parameters, such as {}, which no checkpoint holds. Load the file "
-        "into the pretrained model with strict=False.",
+        "The model has {} frozen parameters, such as {}, which no checkpoint holds. Build the "
+        "model "
+        "as for training (with LoRA, call get_peft_model() with the same config), and load the "
+        "file into that with strict=False.",
         weights->frozen, weights->first_frozen));
   }
   output.say(fmt::format("Wrote {} tensors from {} to {}.", file->tensors.size(), loaded->file,

@@ -96,6 +96,8 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
     lines.push_back("Goodput:          " + diagnosis.time_use.text());
   lines.push_back("Waiting for:      " + diagnosis.waiting_for);
   lines.push_back("Recent rounds:    " + rounds_in_words(diagnosis.rounds));
+  for (const std::string& line : describe_paths(diagnosis.paths))
+    lines.push_back("Paths:            " + line);
   lines.push_back("Replicas:         " + agreement_in_words(diagnosis.replicas_agree));
   lines.push_back("Last checkpoint:  " + checkpoint_in_words(diagnosis.checkpoint));
   for (const RunFinding& finding : diagnosis.findings) lines.push_back("! " + finding.sentence);

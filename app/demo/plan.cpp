@@ -24,6 +24,7 @@ std::vector<std::string> arguments_of(const DemoOptions& options, std::size_t in
   std::vector<std::string> arguments{first ? "run" : "join"};
   if (!first) arguments.push_back(invite);
   append(arguments, {"--json", "--save", vector_file(folder, index)});
+  append(arguments, {"--name", fmt::format("demo-{}", index + 1)});
   const std::string codec(name_of(options.codec));
   if (first) append(arguments, {"--grid", options.grid, "--codec", codec});
   if (options.check_averaging) {

@@ -47,6 +47,11 @@ struct Diagnosis {
 };
 
 Diagnosis explain_by_code(const Error& error, const std::string& start) {
+  if (error.cause() == ErrorCause::proxy) {
+    return {"proxy", "answers neither directly nor through the proxy. " + error.message(),
+            "Check https_proxy and no_proxy. If the proxy allows only port 443, use that port. " +
+                start + "."};
+  }
   switch (error.code()) {
     case ErrorCode::refused:
       return {"wrong_secret", "is a peer of another run: it does not accept this invite's secret.",
@@ -171,6 +176,13 @@ Finding of_outbound_only(const Checkup& checkup, const Examination& run) {
                 "not average with anybody.",
             "Start 'moshpit helper' on a machine with an open port. " + how_to_be_dialled(checkup)};
   }
+  const auto helps = [](const ExaminedPeer& one) {
+    return one.reached && one.kind == PeerKind::helper;
+  };
+  if (std::ranges::any_of(run.peers, helps)) {
+    return {Severity::ok, "inbound", "outbound_only",
+            what + " A helper connects it to the others."};
+  }
   return {checkup.outbound_only ? Severity::ok : Severity::warning, "inbound", "outbound_only",
           what + " It can train through the peers that accept connections.",
           checkup.outbound_only ? "" : how_to_be_dialled(checkup)};
@@ -227,19 +239,35 @@ Finding of_peer(const ExaminedPeer& peer) {
     return finding;
   }
   if (!addresses.empty()) finding.message += " at " + finding.address;
-  finding.message += " answers";
+  finding.path = name_of(peer.path);
+  finding.message += " answers (" + finding.path + ")";
   if (peer.round_trip) {
     finding.figures["round_trip"] = seconds(*peer.round_trip);
     finding.message += fmt::format(", round trip {:.1f} ms", 1e3 * seconds(*peer.round_trip));
   }
   for (const auto& [name, rate] :
        {std::pair("upload", peer.upload), std::pair("download", peer.download)}) {
-    if (!rate) continue;
+    if (!rate || *rate == 0) continue;
     finding.figures[name] = *rate;
     finding.message += fmt::format(", {} {}/s", name, in_units(*rate));
   }
   finding.message += ".";
   return finding;
+}
+
+Finding of_stalled_probe(const ExaminedPeer& peer) {
+  const char* const way = peer.upload != 0 ? "from" : peer.download != 0 ? "to" : "to or from";
+  return {Severity::warning,
+          "bandwidth",
+          "stalled",
+          fmt::format("Small messages reach {}, but 128 KiB did not get {} it within 5 s, so "
+                      "tensors would not either. The path drops large packets or is extremely "
+                      "slow, or that peer has just stopped.",
+                      peer.contact.id.brief(), way),
+          "A VPN or router with a wrong MTU does that. Try 'ip link set DEVICE mtu 1280' on this "
+          "machine.",
+          "",
+          peer.contact.id.text()};
 }
 
 Finding of_memory(const Checkup& checkup) {
@@ -293,6 +321,7 @@ void add_run(const Checkup& checkup, const Examination& run, std::vector<Finding
   all.push_back(of_inbound(checkup, run));
   for (const ExaminedPeer& peer : run.peers) {
     if (peer.kind != PeerKind::observer) all.push_back(of_peer(peer));
+    if (peer.upload == 0 || peer.download == 0) all.push_back(of_stalled_probe(peer));
   }
 }
 

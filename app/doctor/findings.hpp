@@ -26,6 +26,7 @@ struct Finding {
   std::string address{};
   std::string peer{};
   std::map<std::string, double> figures{};  // seconds, bytes, and bytes per second
+  std::string path{};
 };
 
 std::vector<Finding> findings_of(const Checkup& checkup);

@@ -21,7 +21,14 @@ std::string alone_among(std::size_t connected) {
 
 }  // namespace
 
-void Isolation::look() { take(peer_.snapshot().advice); }
+void Isolation::look() {
+  const Snapshot snapshot = peer_.snapshot();
+  take(snapshot.advice);
+  if (snapshot.helper_trouble == helper_trouble_) return;
+  helper_trouble_ = snapshot.helper_trouble;
+  output_.event({{"event", "helper_trouble"}, {"message", helper_trouble_}});
+  output_.say(helper_trouble_.empty() ? "A helper is in use again." : helper_trouble_);
+}
 
 void Isolation::take(const std::string& advice) {
   if (advice == advice_) return;

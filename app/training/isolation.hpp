@@ -30,6 +30,7 @@ class Isolation {
   const Peer& peer_;
   const Output& output_;
   std::string advice_;            // as last told
+  std::string helper_trouble_;    // likewise
   std::set<PeerId> unreachable_;  // as told, until they are in a round's view again
   bool had_company_ = false;
   int rounds_without_ = 0;  // since then

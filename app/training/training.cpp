@@ -127,7 +127,7 @@ class LocalWork {
     if (!trainer_.has_state()) {
       return output_.fail(Error(ErrorCode::unreachable, state_is_lost));
     }
-    const int code = keep_result();
+    const int code = keep_result(*report);
     serve_late_peers();
     return code;
   }
@@ -214,7 +214,7 @@ class LocalWork {
 
   // The parameters first: to look at the test data may take hours. Where the training has diverged
   // lately only that tells whether they are worth keeping.
-  int keep_result() {
+  int keep_result(const StepReport& last) {
     std::optional<Error> problem = diverged();
     if (!losses_.diverge()) problem = write_result();
     const Evaluation test = batches_.evaluate();
@@ -224,7 +224,7 @@ class LocalWork {
     if (!is_whole && !problem) return leave_without_test();
     if (const auto unreadable = batches_.problem()) return output_.fail(*unreadable);
     if (!is_sound) return output_.fail(diverged());
-    if (is_whole) teller_.tell_result(test);
+    if (is_whole) teller_.tell_result(test, last);
     if (problem) return output_.fail(*problem);
     tell_where_it_is();
     return 0;

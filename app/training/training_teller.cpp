@@ -39,15 +39,19 @@ void TrainingTeller::tell_step(const StepReport& report, const Losses& losses) c
                  {"seconds", seconds(report.duration)}});
 }
 
-void TrainingTeller::tell_result(const Evaluation& test) const {
+void TrainingTeller::tell_result(const Evaluation& test, const StepReport& last) const {
+  nlohmann::json others = nlohmann::json::array();
+  for (const PeerId& peer : shared_with(last)) others.push_back(peer.text());
   output_.event({{"event", "finished"},
                  {"peer", peer_.id().text()},
                  {"local_steps", trainer_.local_steps()},
                  {"steps_given", trainer_.local_steps_given()},
                  {"accuracy", test.accuracy},
-                 {"loss", test.loss}});
+                 {"loss", test.loss},
+                 {"shared_with", last.rounds.empty() ? nlohmann::json() : others}});
   output_.say(fmt::format("finished: test accuracy {:.2f} % after {} local steps on this peer",
                           100 * test.accuracy, trainer_.local_steps()));
+  output_.say(describe_final_model(last));
 }
 
 bool TrainingTeller::progress_is_due() const {

@@ -29,7 +29,7 @@ class TrainingTeller {
   void tell_rounds();
   // `losses`: of the batches since the step before.
   void tell_step(const StepReport& report, const Losses& losses) const;
-  void tell_result(const Evaluation& test) const;
+  void tell_result(const Evaluation& test, const StepReport& last) const;
 
   bool progress_is_due() const;
   // Also to the others.

@@ -398,7 +398,7 @@ class Checkpoints(ProgramTest):
         self.assertEqual({event["event"] for event in told} - {"warning"},
                          set(documented) - {"unreachable", "left_out", "comeback", "warning",
                                             "waiting", "invite", "partition", "helper", "finding",
-                                            "doctor"})
+                                            "doctor", "helper_trouble"})
         for event in told:
             self.assertEqual(set(event) - {"event"}, documented[event["event"]], event)
 

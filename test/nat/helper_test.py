@@ -67,7 +67,7 @@ class HostsTest(unittest.TestCase):
         self.hosts = Hosts()
         self.addCleanup(self.hosts.close)
         for number, name in enumerate(("home", "office", "lab"), 21):
-            self.hosts.behind_nat(name, number)
+            self.hosts.behind_nat(name, number, random_ports=True)
         self.cloud = self.hosts.public("cloud", 11) + ":4000"
         self.second_cloud = self.hosts.public("cloud2", 12) + ":4000"
 
@@ -75,9 +75,9 @@ class HostsTest(unittest.TestCase):
         words = [MOSHPIT, "invite", "new", *meeting_points]
         return subprocess.check_output(words, text=True).strip()
 
-    def start(self, host, invite, *words):
+    def start(self, host, invite, *words, through=()):
         log = self.folder / f"{len(list(self.folder.iterdir()))}-{host}.log"
-        program = Program([*self.hosts.on(host), MOSHPIT, *words], log, invite)
+        program = Program([*self.hosts.on(host), *through, MOSHPIT, *words], log, invite)
         self.addCleanup(program.kill)
         return program
 
@@ -91,6 +91,8 @@ class BehindNat(HostsTest):
         rounds = pair[0].events("round")
         self.assertGreater(sum(is_whole(one, 2) for one in rounds), 0.9 * len(rounds))
         self.assertEqual(len(accuracies), 1)
+        first, second = (program.events("finished")[0] for program in pair)
+        self.assertEqual(first["shared_with"], [second["peer"]])
         return accuracies.pop()
 
     def test_two_trainers_reach_the_accuracy_of_two_public_ones(self):
@@ -115,6 +117,7 @@ class BehindNat(HostsTest):
         trainers[2].wait_for("round", end_whole(3, 20))
         status = self.start("lab", invite, "status").wait_for("status")[0]
         self.assertEqual((len(status["members"]), len(status["helpers"])), (3, 2))
+        self.assertEqual([pair["path"] for pair in status["paths"]], ["relayed"] * 3)
 
         step = trainers[2].events("round")[-1]["step"]
         helpers[0].kill()
@@ -125,6 +128,7 @@ class BehindNat(HostsTest):
 
         helpers[1].kill()
         trainers[2].wait_for("round", lambda rounds: not is_whole(rounds[-1], 3))
+        trainers[2].wait_for("helper_trouble", lambda told: self.second_cloud in str(told))
         self.start("cloud", invite, "helper")
         trainers[2].wait_for("round", end_whole(3, 10))
 

@@ -54,22 +54,45 @@ class Hosts:
         self.shell(name, f"ip addr add 198.51.100.{number}/24 dev eth0; ip link set eth0 up")
         return f"198.51.100.{number}"
 
-    def behind_nat(self, name, number, forwarded_port=None):
-        """Returns the address of its router, which drops whatever it does not forward."""
+    def behind_nat(self, name, number, forwarded_port=None, random_ports=False, wall="drop"):
+        """Returns the address of its router, which has no hairpin NAT."""
+        nat = "masquerade fully-random" if random_ports else "masquerade"
         router, inside = f"{name}-router", f"192.168.{number}"
         address = self.public(router, number)
-        self.add(name)
         forward = f"iifname eth0 tcp dport {forwarded_port} dnat to {inside}.2;"
         forward = forward if forwarded_port else ""
         self.shell(router, f"""
-            ip link add lan type veth peer eth0 netns {self.prefix}{name}
+            ip link add lan type bridge
             ip addr add {inside}.1/24 dev lan; ip link set lan up
             echo 1 > /proc/sys/net/ipv4/ip_forward
             nft 'table ip nat {{
               chain in {{ type nat hook prerouting priority -100; {forward} }}
-              chain out {{ type nat hook postrouting priority 100; oifname eth0 masquerade; }}
-              chain wall {{ type filter hook input priority 0; iifname eth0 drop; }}
+              chain out {{ type nat hook postrouting priority 100; oifname eth0 {nat}; }}
+              chain wall {{ type filter hook input priority 0;
+                           ct state established accept; iifname eth0 {wall}; }}
             }}'""")
-        self.shell(name, f"ip addr add {inside}.2/24 dev eth0; ip link set eth0 up\n"
-                         f"ip route add default via {inside}.1")
+        self.in_lan(name, name, number, 2)
         return address
+
+    def in_lan(self, name, first, number, host):
+        """Adds 192.168.NUMBER.HOST behind the router of the host `first`."""
+        self.add(name)
+        self.shell(f"{first}-router", f"""
+            ip link add l{host} type veth peer eth0 netns {self.prefix}{name}
+            ip link set l{host} master lan up""")
+        self.shell(name, f"""
+            ip addr add 192.168.{number}.{host}/24 dev eth0; ip link set eth0 up
+            ip route add default via 192.168.{number}.1""")
+
+    def add_hop(self, numbers):
+        """Puts a router between the routers of these hosts, given by name, as the internet has."""
+        self.shell("net", """ip addr add 198.51.100.1/24 dev br0; cd /proc/sys/net/ipv4
+            echo 1 > ip_forward; echo 0 > conf/all/send_redirects; echo 0 > conf/br0/send_redirects
+            """)
+        for name, own in numbers.items():
+            for other in set(numbers.values()) - {own}:
+                self.shell(f"{name}-router", f"ip route add 198.51.100.{other} via 198.51.100.1")
+
+    def bytes_sent(self, name):
+        counter = "/sys/class/net/eth0/statistics/tx_bytes"
+        return int(subprocess.check_output([*self.on(name), "cat", counter]))
