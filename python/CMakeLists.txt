@@ -60,8 +60,13 @@ endforeach()
 # The longest come first, so that no core is idle at the end.
 foreach(name examples fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
              auto optimizer_invite torch_state torch_conventions transformers troubled_peers resume
-             data_position stopping framework_resume)
+             data_position stopping framework_resume libraries numerics)
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
+endforeach()
+# script/test sets MOSHPIT_TEST_DEVICE for --cuda. The fake device cannot run other libraries' kernels.
+foreach(name same_as_pytorch numerics device optimizer auto torch_state)
+  moshpit_package_test(python_device_${name} pytorch test/${name}_test.py)
+  set_property(TEST python_device_${name} APPEND PROPERTY ENVIRONMENT MOSHPIT_TEST_DEFAULT_DEVICE=fake)
 endforeach()
 moshpit_package_test(python_current_export pytorch test/export_test.py $<TARGET_FILE:moshpit_program>)
 moshpit_stage(libtorch TESTS python_current_export)  # one case needs moshpit-torch

@@ -217,6 +217,8 @@ void add_standings(py::module_& module) {
           "A connection problem and its fix, or an empty string.")
       .def_readonly("partition", &Snapshot::partition,
                     "The latest message about a network partition or its healing, if any.")
+      .def_readonly("helper_trouble", &Snapshot::helper_trouble,
+                    "A message about helpers that are lost or have damaged data, if any.")
       .def_readonly("grid", &Snapshot::grid)
       .def_readonly("place", &Snapshot::place, "Its position on the grid.")
       .def_readonly("step", &Snapshot::step, "The global step.")

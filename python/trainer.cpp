@@ -1,169 +1,21 @@
 // Trainer in Python, for a model that is an object of Python's (moshpit/trained_model.py).
 #include <algorithm>
+#include <atomic>
 #include <cmath>
-#include <cstring>
 #include <exception>
 #include <mutex>
 #include <optional>
 #include <pybind11/stl/filesystem.h>
-#include <thread>
 #include <type_traits>
 
 #include "moshpit/present_members.hpp"
 #include "moshpit/typed_path.hpp"
 #include "python/conversions.hpp"
 #include "python/module.hpp"
+#include "python/python_model.hpp"
 
 namespace moshpit {
 namespace {
-
-// The model as the library sees it. What its functions raise does not pass through the library: the
-// first exception is kept for the caller of the trainer, and none of them is called until then.
-class PythonModel {
- public:
-  explicit PythonModel(py::object model) : model_(std::move(model)) {
-    for (std::size_t i = 0; i < parts_.size(); ++i) parts_[i] = array_of(part_names[i]);
-  }
-  PythonModel(const PythonModel&) = delete;
-  PythonModel& operator=(const PythonModel&) = delete;
-
-  // Requires: this object outlives what is returned.
-  TrainedModel trained() {
-    TrainedModel trained;
-    trained.parameters = span_of(0);
-    trained.gradients = span_of(1);
-    trained.statistics = span_of(2);
-    trained.optimizer_state = span_of(3);
-    trained.own_memory = span_of(4);
-    trained.attachments = span_of(5);
-    const py::object layout = py::getattr(model_, "layout", py::none());
-    if (py::isinstance<py::str>(layout)) trained.layout = layout.cast<std::string>();
-    trained.divides_by_state = model_.attr("divides_by_state").cast<bool>();
-    trained.guards_statistics =
-        py::getattr(model_, "_guards_statistics", py::bool_(false)).cast<bool>();
-    trained.frozen = model_.attr("frozen").cast<std::uint64_t>();
-    trained.optimizer_step = [this] { call("optimizer_step"); };
-    trained.fetch = [this](std::span<float> part) { copy("fetch", part); };
-    trained.store = [this](std::span<const float> part) { copy("store", part); };
-    trained.fetches_ranges =
-        py::hasattr(model_, "fetch_range") && py::hasattr(model_, "store_range");
-    trained.has_failed = [this] { return failure_ != nullptr; };
-    trained.gradients_are_finite = [this] { return call("gradients_are_finite"); };
-    if (PyCallable_Check(py::getattr(model_, "optimizer_settings", py::none()).ptr()) != 0) {
-      trained.optimizer_settings = [this] {
-        text_.clear();
-        call("optimizer_settings");
-        return text_;
-      };
-    }
-    if (py::hasattr(model_, "_locate_parameters")) {
-      trained.parameters_in_place = [this] { return locate_parameters(); };
-    }
-    return trained;
-  }
-
-  std::exception_ptr take_failure() { return std::exchange(failure_, nullptr); }
-  // Whether whoever asks is one of the model's functions, called by the library.
-  bool is_calling() const { return caller_ == std::this_thread::get_id(); }
-
- private:
-  using Array = py::array_t<float, py::array::c_style>;
-  static constexpr std::array part_names = {"parameters",      "gradients",  "statistics",
-                                            "optimizer_state", "own_memory", "attachments"};
-
-  Array array_of(const char* name) const {
-    // A model need not derive from TrainedModel, and may use this name for something else.
-    const bool is_optional = std::string_view(name) == "attachments";
-    if (is_optional && !py::isinstance<py::array>(py::getattr(model_, name, py::none()))) {
-      return Array(0);
-    }
-    const py::object part = model_.attr(name);
-    if (py::isinstance<Array>(part) && part.cast<Array>().writeable()) return part.cast<Array>();
-    raise(Error(ErrorCode::invalid_argument,
-                "The model's `" + std::string(name) +
-                    "` must be a writable, contiguous NumPy array of float32."));
-  }
-
-  std::span<float> span_of(std::size_t part) {
-    return {parts_[part].mutable_data(), static_cast<std::size_t>(parts_[part].size())};
-  }
-
-  // The model answers with the address and the length of each tensor, as bytes.
-  std::vector<std::span<float>> locate_parameters() {
-    struct Located {
-      float* values;
-      std::size_t size;
-    };
-    text_.clear();
-    call("_locate_parameters");
-    std::vector<std::span<float>> pieces;
-    for (std::size_t at = 0; at + sizeof(Located) <= text_.size(); at += sizeof(Located)) {
-      Located one{};
-      std::memcpy(&one, &text_[at], sizeof(one));
-      pieces.emplace_back(one.values, one.size);
-    }
-    return pieces;
-  }
-
-  void copy(const char* function, std::span<const float> part) {
-    for (std::size_t i = 0; i < parts_.size() && !part.empty(); ++i) {
-      const std::span<const float> whole = span_of(i);
-      const bool is_inside =
-          std::less_equal()(whole.data(), part.data()) &&
-          std::less_equal()(part.data() + part.size(), whole.data() + whole.size());
-      if (!is_inside) continue;
-      if (part.size() == whole.size()) {
-        call(function, part_names[i]);
-      } else {
-        const Py_ssize_t begin = part.data() - whole.data();
-        call((std::string(function) + "_range").c_str(), part_names[i], begin,
-             begin + std::ssize(part));
-      }
-    }
-  }
-
-  // Whether what the model's function returned is true; also if it raised. Requires: an Unlocked of
-  // this thread.
-  bool call(const char* function, const char* part = nullptr, Py_ssize_t begin = 0,
-            Py_ssize_t end = 0) {
-    take_turn(PyGILState_GetThisThreadState());
-    int answer = 1;
-    if (!failure_) {
-      caller_ = std::this_thread::get_id();
-      answer = ask(function, part, begin, end);
-      if (answer < 0) failure_ = std::make_exception_ptr(py::error_already_set());
-      caller_ = {};
-    }
-    PyEval_SaveThread();
-    return answer != 0;
-  }
-
-  // Less than 0 if it raised. It holds no object of C++ that unwinding would destroy.
-  int ask(const char* function, const char* part, Py_ssize_t begin, Py_ssize_t end) noexcept {
-    try {
-      const char* const format = end > 0 ? "snn" : part != nullptr ? "s" : nullptr;
-      PyObject* const answer =
-          PyObject_CallMethod(model_.ptr(), function, format, part, begin, end);
-      const int truth = answer == nullptr ? -1 : PyObject_IsTrue(answer);
-      const bool is_text = truth > 0 && PyUnicode_Check(answer);
-      const char* const text = is_text ? PyUnicode_AsUTF8(answer) : "";
-      if (text != nullptr) text_ = text;
-      if (truth > 0 && PyBytes_Check(answer)) {
-        text_.assign(PyBytes_AsString(answer), static_cast<std::size_t>(PyBytes_Size(answer)));
-      }
-      Py_XDECREF(answer);
-      return text == nullptr ? -1 : truth;
-    } catch (...) {
-      outlast_python();
-    }
-  }
-
-  py::object model_;
-  std::array<Array, part_names.size()> parts_;
-  std::string text_;  // what the latest call returned, if that was a string or bytes
-  std::exception_ptr failure_;
-  std::thread::id caller_;
-};
 
 // As of the program's runs.
 constexpr std::uint32_t usual_largest_group = 16;
@@ -220,8 +72,11 @@ class PythonTrainer {
     }
     std::exception_ptr failure;
     auto result = read([&] {
+      model_.hold(true);
       auto value = function();
       failure = model_.take_failure();
+      model_.hold(false);
+      if (auto late = model_.take_failure(); !failure) failure = late;
       return value;
     });
     if (failure) std::rethrow_exception(failure);
@@ -240,6 +95,15 @@ class PythonTrainer {
     for (const auto& line : read([&] { return trainer_->take_news(); })) {
       py::module_::import("moshpit._base.log").attr("logger").attr("info")("%s", line);
     }
+  }
+
+  Result<StepReport> finish() {
+    auto report = work([&] {
+      model_.end_training();
+      return trainer_->finish();
+    });
+    show_warnings();
+    return report;
   }
 
   Trainer& trainer() { return *trainer_; }
@@ -330,12 +194,13 @@ Result<std::string> save_from(const std::filesystem::path& folder, PythonTrainer
   return trainer.work([&] { return trainer.trainer().save_checkpoint(*path, keep); });
 }
 
-// Returns the step, and a function that saves into a folder. The trainer must outlive that, and
-// without `copies` so must the sections.
+// Returns the step, a function that saves into a folder, and one that supersedes that save. The
+// trainer must outlive that, and without `copies` so must the sections.
 py::tuple take_checkpoint(PythonTrainer& self, bool copies,
                           const decltype(Checkpoint::notes)& notes,
                           const std::map<std::string, py::array_t<float>>& sections) {
-  CheckpointExtras extras{notes};
+  const auto is_superseded = std::make_shared<std::atomic<bool>>(false);
+  CheckpointExtras extras{notes, {}, [is_superseded] { return is_superseded->load(); }};
   for (const auto& [name, values] : sections) {
     extras.sections.emplace_back(name,
                                  std::span(values.data(), static_cast<std::size_t>(values.size())));
@@ -346,7 +211,8 @@ py::tuple take_checkpoint(PythonTrainer& self, bool copies,
     const Unlocked others_run;
     return taken.save(folder.string(), keep);
   };
-  return py::make_tuple(taken.step, py::cpp_function(write));
+  return py::make_tuple(taken.step, py::cpp_function(write),
+                        py::cpp_function([is_superseded] { *is_superseded = true; }));
 }
 
 Checkpoint load_newest(const std::filesystem::path& folder) {
@@ -398,6 +264,7 @@ Any RunPlan field can follow as a keyword argument, for example:
 
 For DiLoCo: plan_for(trained, "outer", period=500, outer_lr=0.7, outer_momentum=0.9).
 For Streaming DiLoCo, add fragments=6.)");
+  module.def("_describe_final_model", &describe_final_model);
   module.def("_for_slow_links", &for_slow_links);
   add_checkpoints(module);
   py::class_<PythonTrainer>(module, "Trainer", R"(Trains a model together with the other peers.
@@ -439,7 +306,7 @@ waits for stragglers to finish their batch, and at most until the deadlines of i
            "Makes the next averaging step now, and waits for its result.")
       .def("finished", reading(&Trainer::finished),
            "Returns whether to end the training loop: only finish() remains, or the peer has left.")
-      .def("finish", working(&Trainer::finish),
+      .def("finish", &PythonTrainer::finish,
            R"(Runs the final averaging steps, until the peers agree, and returns the last report.
 
 Waits up to 60 s for stragglers, plus the time of the rounds. A peer that missed the end of the run

@@ -19,7 +19,7 @@ import moshpit
 import torch
 
 WIDTH = 1024
-MODES = ["outer", "moshpit-sgd", "collective"]
+MODES = ["auto", "outer", "moshpit-sgd", "collective"]
 FORK = multiprocessing.get_context("fork")
 
 
@@ -77,7 +77,8 @@ def measure(mode: str, millions: float, arguments: argparse.Namespace) -> None:
     start(plain_loop, sender, task).join()
     plain = results.recv()
     local = {"period": arguments.period, "steps": arguments.periods * arguments.period}
-    pace = {"outer": local, "moshpit-sgd": {**local, "fragments": 6},
+    pace = {"auto": {"steps": local["steps"]}, "outer": local,
+            "moshpit-sgd": {**local, "fragments": 6},
             "collective": {"target_batch": 2, "steps": 6 * arguments.periods, "state_every": 6}}
     with tempfile.TemporaryDirectory() as folder:
         options = {"mode": mode, "run": folder, "checkpoint_every": 10, "batch_size": 1,

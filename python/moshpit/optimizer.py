@@ -25,6 +25,7 @@ from moshpit._run.loop_state import LoopState
 from moshpit._run.membership import Membership
 from moshpit._run.settings import RunArgument, RunSettings
 from moshpit._run.termination import Termination
+from moshpit._state.bus import refuse_graph_capture
 from moshpit._state.optimizer_list import OneOrMore, Optimizers, as_one
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
@@ -231,6 +232,7 @@ class Optimizer(Optimizers):
 
         `loss` is for metrics() and `moshpit status`. It is not needed if the closure or the model
         returns the loss. `batch_size` replaces the constructor's for this step.
+        Of a list of optimizers, it leaves out those that the loop steps by itself.
         """
         result = None
         if closure is not None:
@@ -286,7 +288,7 @@ class Optimizer(Optimizers):
                        if self._ranks.is_distributed else
                        SteppedModel(_unwrapped(model), self.inner, stepping))
         self._frozen = self._model._frozen_parameters()
-        self._watch = BatchWatch(model)
+        self._watch = BatchWatch(model, self._model._bus)
         self._patches.callback(self._watch.close)
 
     def _start(self, timeout: float) -> None:
@@ -306,14 +308,17 @@ class Optimizer(Optimizers):
                      self._membership.owns_checkpoint()), self._model)
         if saved and self._ranks.index > 0:
             self._loop.resume(saved, is_own)
-        if not saved and self._feed.terms.started_the_run:
-            self._model.warm_up.cancel()  # a checkpoint of release 0.2.0 goes on as it did there
+        if saved or not self._feed.terms.started_the_run:  # a checkpoint of 0.2.0 gets none
+            self._model.warm_up.begin()
         self.seed += self._feed.terms.machine_seed
         if self._prepared:
             self._prepared.redirect(self._step, self._patches)
         for one in self.members if hasattr(self.inner, "register_step_pre_hook") else ():
-            hook = one.register_step_pre_hook(_calling(me, Optimizer._refuse_inner_step))
+            hook = one.register_step_pre_hook(_calling(me, Optimizer._inner_step_begins, one))
             self._patches.callback(hook.remove)
+            hook = one.register_step_post_hook(_calling(me, lambda o: o._model.turns.step_ended()))
+            self._patches.callback(hook.remove)
+            self._patches.set(one, "_step_supports_amp_scaling", False)  # we clip unscaled ones
         atexit.register(_calling(me, Optimizer._close))
 
     def _join(self, timeout: float) -> None:
@@ -324,6 +329,7 @@ class Optimizer(Optimizers):
             self._loop.resume(self._membership.saved_loop, self._membership.owns_checkpoint())
 
     def _step(self, returned_loss: object = None) -> None:
+        refuse_graph_capture(self._model.devices)
         self._schedule.own_steps += 1
         if self.finished:
             self._warn_of_end()
@@ -359,6 +365,7 @@ class Optimizer(Optimizers):
             raise
         finally:
             self._is_busy = False
+            self._model.turns.end_iteration()
         if self._status.bulletins is not None:
             self._feed.board.bulletins = self._status.bulletins
         self._schedule.advance_to(self.steps_done)
@@ -439,10 +446,9 @@ class Optimizer(Optimizers):
                                         "that, and freeze it in the loop. A run with a folder then "
                                         "resumes at this step.")
 
-    def _refuse_inner_step(self) -> None:
+    def _inner_step_begins(self, member: torch.optim.Optimizer) -> None:
         if not (self._is_busy or self.finished):
-            raise Error("invalid_argument", "The loop steps the inner optimizer, so the run would "
-                                            "never advance: call step() of the moshpit.Optimizer.")
+            self._model.turns.step_begins(member, self._model._mode)
 
     def _check_first_step(self) -> None:
         if isinstance(self._model, RankedModel):
@@ -450,7 +456,8 @@ class Optimizer(Optimizers):
         if not self._schedule and any("initial_lr" in group for group in self.param_groups):
             log.warn("A learning rate scheduler counts this machine's own steps, which is wrong "
                      "after a late join or a resume, and in collective mode. Pass it as "
-                     "Optimizer(..., scheduler=scheduler), or call optimizer.follow(scheduler).")
+                     "Optimizer(..., scheduler=scheduler), or call optimizer.follow(scheduler). "
+                     "A schedule that you compute from optimizer.steps_done is right as it is.")
         if self._schedule.is_ahead():
             log.warn("The scheduler has made more steps than the run, and stands still until the "
                      "run gets there. To resume a run, pass its folder as `run` instead of loading "
@@ -470,10 +477,10 @@ class Optimizer(Optimizers):
 
 
 def _calling(known: "weakref.ref[Optimizer]",
-             method: Callable[[Optimizer], None]) -> Callable[..., None]:
+             method: Callable[..., None], *arguments: object) -> Callable[..., None]:
     def call(*_: object) -> None:
         if (optimizer := known()) is not None:
-            method(optimizer)
+            method(optimizer, *arguments)
 
     return call
 

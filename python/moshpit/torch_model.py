@@ -1,6 +1,7 @@
 """TorchModel: wraps a PyTorch module and its optimizer for a Trainer."""
 
 import copy
+import struct
 import warnings
 import weakref
 from collections.abc import Iterable
@@ -14,25 +15,30 @@ from torch.optim import Optimizer
 
 from moshpit import Error, RunPlan, TrainedModel, Trainer, TrainingWarning
 from moshpit._state import layout
+from moshpit._state.aliases import aliases_among
 from moshpit._state.buffers import NamedBuffers, PositionalBuffers, survey_buffers
-from moshpit._state.frozen import FrozenWatch, fingerprint
-from moshpit._state.gradients import are_finite, fetch_gradient, store_gradient
+from moshpit._state.bus import Bus, refuse_graph_capture
+from moshpit._state.copier import Copier
+from moshpit._state.frozen import FrozenWatch, fingerprint, select_frozen
+from moshpit._state.gradients import are_finite, mark_as_reached
 from moshpit._state.layout import Entry
 from moshpit._state.names import survey_names
-from moshpit._state.optimizer_list import OneOrMore, as_one, members_of, name_of
-from moshpit._state.optimizer_state import WrappedOptimizer, needing_sparse_gradients, placement_of
+from moshpit._state.optimizer_list import OneOrMore, as_one, members_of, name_of, stepped_by
+from moshpit._state.optimizer_state import WrappedOptimizer, needing_sparse_gradients
+from moshpit._state.parts import Parts
 from moshpit._state.tensors import (
     Vector,
-    as_real,
-    assign,
     check_trainable,
-    dithered_to_bfloat16,
     entry_for,
+    is_on_host,
     parameters_of,
     return_freed_memory,
 )
+from moshpit._state.weight_copies import WeightCopies
+from moshpit._step.clipping import Gradients
+from moshpit._step.device_batches import DeviceBatches
 
-_LONGEST_UNWATCHED = 256  # reads
+_LONGEST_UNWATCHED = 256  # optimizer steps
 _KEPT_COPY = 2**26  # parameters; auto mode copies too often to free the pages of a smaller model
 
 
@@ -44,15 +50,14 @@ class TorchModel(TrainedModel):
 
     The peers average the parameters that require gradients, the floating-point buffers that some
     peer changes (such as BatchNorm's running statistics, and its batch count if its momentum is
-    None), and the optimizer state. The optimizer state must start at zero, as in SGD, Adam, AdamW,
-    RAdam, RMSprop, Adadelta and Adagrad. Tensors are matched by name, and a peer with other names
-    or shapes is refused.
+    None), and the optimizer state. State that is quantized or does not start at zero stays local.
+    Tensors are matched by name, and a peer with other names or shapes is refused.
 
     A peer that joins or resumes also gets the other buffers of state_dict() and the extra state,
     exactly. After that, each peer keeps its own.
 
-    With average_moments=False the optimizer state stays local. Then any optimizer works, and Adam
-    sends a third of the bytes. Collective mode does not allow this. Auto and outer mode never send
+    With average_moments=False the optimizer state always stays local, and Adam sends a third of the
+    bytes. Collective mode does not allow local state. Auto and outer mode never send
     the optimizer state, so there the option lets peers use different optimizers, and keeps the
     state out of checkpoints. With fragments, moshpit-sgd mode sends only the state of SGD.
 
@@ -62,12 +67,12 @@ class TorchModel(TrainedModel):
     quantized or in float16. If your loop changes frozen parameters, such as EMA weights, name them
     or their submodules in also_average. They are then treated like buffers.
 
-    The module may be on a GPU, and may be moved or cast later. Its tensors are copied to the CPU
-    and back around averaging steps. In collective mode, the gradients of every batch are copied
-    too.
+    The module may be moved or cast later. Move it to its GPU before you create the Trainer: then
+    only averaging steps wait for the device.
     """
 
     _spans_ranks = False
+    _is_on_device = False
 
     def __init__(self, module: torch.nn.Module, optimizer: OneOrMore,
                  average_moments: bool = True, *, also_average: Iterable[str] = ()) -> None:
@@ -84,31 +89,37 @@ class TorchModel(TrainedModel):
         for name, parameter in trained.items():
             check_trainable(name, parameter)
         self._shapes = {name: parameter.shape for name, parameter in trained.items()}
-        self._also_averaged = _select(also_average, self._frozen_parameters())
+        self._also_averaged = select_frozen(also_average, self._frozen_parameters())
         self._wrapped = WrappedOptimizer(self.optimizer, trained)
         if not set(module.parameters()).issuperset(self._wrapped.parameters()):
             raise Error("invalid_argument", "The optimizer has parameters that do not belong to "
                                             "this module: create it from module.parameters().")
-        self._may_average_moments = average_moments
-        self._choose_moments(in_fragments=False)
+        self._bus = Bus()
+        self._copier = Copier(self._bus)
+        self._weight_copies = WeightCopies(self._wrapped.inner, self._bus)
+        self._parts = Parts(self._copier, self._weight_copies)
+        self._batches = DeviceBatches(self._bus)
+        self._aliases = aliases_among(trained)
+        self._moments = self._wrapped.survey(trained) if average_moments else []
+        self._may_average_moments = average_moments and not self._wrapped.why_local
+        self._choose_moments(sends_only_sgd=False)
         # The order of a plan without a layout. A Trainer rearranges the vectors for its run.
-        self._entries = self._survey()
+        self._entries = [entry_for(layout.PARAMETER, *item) for item in trained.items()]
+        self._entries += self._moments if self._average_moments else []
         self._vectors: dict[str, Vector] = {}
         self._range: Optional[range] = None  # of the part that is being fetched or stored
-        self._has_freed = False  # a fetch has replaced tensors by views
         self._has_freed_gradients = False  # see _free_gradients()
         self._frozen_of_run = 0
-        self._is_auto = False
-        self._reads = 0  # of the parameters
+        self._mode = ""
+        self._steps = 0  # of the optimizer
+        self._watched_at = 0  # of those
         self._watch = FrozenWatch({})
-        self._arrange("", self._entries, PositionalBuffers(module))
+        self._arrange("", self._entries, PositionalBuffers(module, self._bus))
 
     @property
     def gradients(self) -> NDArray[np.float32]:
         if self._has_freed_gradients and not self._spans_ranks:
-            for name, one in self._parameters().items():
-                self._fetch_gradient(one.grad, self._vectors["gradients"].views[name])
-            self._has_freed_gradients = False
+            self._fetch_gradients()
         return self._gradients
 
     @gradients.setter
@@ -138,7 +149,12 @@ class TorchModel(TrainedModel):
         for parameter in self._wrapped.parameters():
             if not parameter.requires_grad:
                 parameter.grad = None  # with one, if only of zeros, it would decay
-        self._wrapped.step(trained)
+        self._parts.forget()
+        self._steps += 1
+        self._parts.rounding_seed = None if self._mode == "collective" else self._steps
+        members = stepped_by(self._wrapped.inner)
+        with self._batches.step_of(members), self._weight_copies.step_of(members):
+            self._wrapped.step(trained)
         self._free_gradients()
 
     def _free_gradients(self) -> None:
@@ -186,74 +202,42 @@ class TorchModel(TrainedModel):
     def fetch(self, part: str) -> None:
         if part in ("statistics", "attachments"):
             self._buffers.fetch(part)
+            self._note_buffers(part)
         elif part == "gradients":
-            self._has_freed_gradients = False
             self._wrapped.check_whole_gradients()
             self._buffers.check()
-            for name, parameter in self._parameters().items():
-                gradient = parameter.grad if parameter.requires_grad else None
-                self._fetch_gradient(gradient, self._vectors[part].views[name])
-                self._vectors[part].copies.add(name)
+            self._fetch_gradients()
         elif part != "own_memory":
-            self._free_gradients()
-            vector, tensors = self._vectors[part], self._tensors_in_range(part)
-            if part != "parameters" or not self._keeps_copy():
-                vector.release_all_but(tensors)
-            for name, tensor in tensors.items():
-                self._fetch_tensor(part, tensor, vector.views[name])
-                if self._spans_ranks or tensor.data_ptr() != vector.views[name].data_ptr():
-                    vector.copies.add(name)
-                else:
-                    vector.copies.discard(name)
-            if self._has_freed:
-                self._has_freed = False
-                return_freed_memory()
-        if part == "parameters":
-            self._look_for_unsent_changes()
-
-    def _look_for_unsent_changes(self) -> None:
-        """Auto mode reads the parameters at most steps, so there this looks ever less often."""
-        self._reads += 1
-        if self._is_auto and self._reads & (self._reads - 1) and self._reads % _LONGEST_UNWATCHED:
-            return
-        self._watch.check(self._frozen_parameters())
-        if not self.optimizer_state.size:  # an empty part is never fetched
-            self._tensors("optimizer_state")
+            values = self._range_of(part)
+            self._prefetch(part, values.start, values.stop)
+            self._bus.wait()
 
     @torch.no_grad()
     def store(self, part: str) -> None:
         if part in ("statistics", "attachments"):
             self._buffers.store(part)
+            self._note_buffers(part)
         elif part == "gradients":
-            sparse = needing_sparse_gradients(self._wrapped.inner)
-            for name, parameter in self._parameters().items():
-                values = self._values_to_store(self._vectors[part].views[name])
-                store_gradient(parameter, values, parameter in sparse)
-                self._vectors[part].copies.add(name)
+            self._copier.write_gradients(self._vectors[part], self._parameters(),
+                                         needing_sparse_gradients(self._wrapped.inner))
         elif part == "own_memory":
             if not self.own_memory[0]:
                 self.optimizer.state.clear()
             self.own_memory[0] = 1
+        elif part == "parameters":
+            self._parts.write_parameters(self._vectors[part], self._unique(), self._range_of(part))
         else:
-            for name, tensor in self._tensors_in_range(part).items():
-                values = self._values_to_store(self._vectors[part].views[name])
-                if self._is_auto and tensor.dtype == torch.bfloat16:
-                    values = dithered_to_bfloat16(values)
-                if self._spans_ranks or values.data_ptr() != tensor.data_ptr():
-                    assign(tensor, values)
+            self._store_state(self._vectors[part], self._state(), self._range_of(part))
 
     def fetch_range(self, part: str, begin: int, end: int) -> None:
-        """Like fetch(), for the tensors that have values in this range of the array."""
+        """Like fetch(), for this range of the array."""
         self._copy_range(self.fetch, part, range(begin, end))
 
     def store_range(self, part: str, begin: int, end: int) -> None:
-        """Like store(), for the tensors that fetch_range() has just copied."""
+        """Like store(), for the range that fetch_range() has just copied."""
         self._copy_range(self.store, part, range(begin, end))
         if not self._keeps_copy():
             return_freed_memory()  # of the fragment's previous values
-
-    def _keeps_copy(self) -> bool:
-        return self._is_auto and self.parameters.size <= _KEPT_COPY
 
     def gradients_are_finite(self) -> bool:
         self._buffers.check()
@@ -267,36 +251,114 @@ class TorchModel(TrainedModel):
         finally:
             self._range = None
 
-    def _tensors_in_range(self, part: str) -> dict[str, Tensor]:
-        tensors, views = self._tensors(part), self._vectors[part].views
-        if self._range is None:
-            return tensors
-        begin, end = self._range.start, self._range.stop
-        return {name: tensor for name, tensor in tensors.items()
-                if begin - views[name].numel() < views[name].storage_offset() < end}
+    def _range_of(self, part: str) -> range:
+        return range(self._vectors[part].array.size) if self._range is None else self._range
 
-    def _fetch_tensor(self, part: str, tensor: Tensor, view: Tensor) -> None:
-        if view.data_ptr() == tensor.data_ptr():
+    def _keeps_copy(self) -> bool:
+        return self._mode == "auto" and self.parameters.size <= _KEPT_COPY
+
+    @torch.no_grad()
+    def _fetch_gradients(self) -> None:
+        found = {name: one.grad for name, one in self._parameters().items() if one.requires_grad}
+        self._copier.read_gradients(self._vectors["gradients"], found)
+        self._bus.wait()
+        self._mark_gradients(name for name, one in found.items() if one is not None)
+
+    def _mark_gradients(self, reached: Iterable[str]) -> None:
+        self._has_freed_gradients = False
+        views = self._vectors["gradients"].views
+        for name in views.keys() & reached:
+            mark_as_reached(views[name])
+
+    def _store_state(self, vector: Vector, state: dict[str, Tensor], values: range) -> None:
+        written = self._parts.write_state(vector, state, values)
+        self._wrapped.store_numbers(self._parameters(), written)
+        if self._weight_copies.exist() and not vector.array[values.start:values.stop].any():
+            self.optimizer.state.clear()  # the Trainer resets it, and the weights are not zero
+
+    def _note_buffers(self, part: str) -> None:
+        if part == "statistics" and self._parts.is_held:
+            self._batches.note_buffers(self.module, self._buffers.statistics.views)
+
+    def _look_for_unsent_changes(self) -> None:
+        """On a device, and in auto mode, which reads at most steps, this looks ever less often."""
+        self._weight_copies.look()
+        is_due = self._steps > min(2 * self._watched_at, self._watched_at + _LONGEST_UNWATCHED)
+        if is_due or not (self._mode == "auto" or self._parts.is_held):
+            self._watched_at = self._steps
+            self._watch.check(self._frozen_parameters(), self._bus)
+            if not self.optimizer_state.size:  # an empty part is never fetched
+                self._state()
+
+    def _end_training(self) -> None:
+        self._parts.rounding_seed, self._watched_at = None, 0
+
+    # A Trainer calls the next methods if _is_on_device. trained_model.hpp has their rules.
+
+    def _hold(self, is_held: bool) -> None:
+        self._parts.hold(is_held)
+        self._buffers.copies.hold(is_held)
+
+    @torch.no_grad()
+    def _prefetch(self, part: str, begin: int, end: int) -> None:
+        if part == "statistics":
+            self._buffers.prefetch()
             return
-        view.copy_(as_real(tensor))
-        # What only the optimizer looks at may lie in the copy from now on.
-        if part == "optimizer_state" and placement_of(view) == placement_of(tensor):
-            tensor.data = view
-            self._has_freed = True
+        vector, values = self._vectors[part], range(begin, end)
+        if self._parts.is_current(vector, values):
+            return
+        self._free_gradients()
+        if part == "optimizer_state":
+            self._parts.read_state(vector, self._state(), values)
+            return
+        self._parts.read_parameters(vector, self._parameters(), values, self._keeps_copy())
+        self._look_for_unsent_changes()
+        if self._parts.is_held and len(values) == vector.array.size:
+            self._buffers.prefetch()
 
-    def _fetch_gradient(self, gradient: Optional[Tensor], view: Tensor) -> None:
-        fetch_gradient(gradient, view)
+    @torch.no_grad()
+    def _blend(self, begin: int, end: int, kept: float) -> None:
+        vector = self._vectors["parameters"]
+        self._parts.write_parameters(vector, self._unique(), range(begin, end), kept)
+        if not self._keeps_copy():
+            self._parts.forget()
+            vector.release_all_but(())
 
-    def _values_to_store(self, view: Tensor) -> Tensor:
-        return view
+    def _defer_batch(self, samples: float) -> bool:
+        trained = self._parameters()
+        refuse_graph_capture(one.device for one in trained.values())
+        has_own_check = type(self).gradients_are_finite is not TorchModel.gradients_are_finite
+        if has_own_check or self._wrapped.scales_in_step():
+            return False
+        self._buffers.check()
+        return self._defer(Gradients(trained.values()), samples, trained)
+
+    @torch.no_grad()
+    def _defer(self, gradients: Gradients, samples: float, trained: dict[str, Tensor]) -> bool:
+        if is_on_host(gradients.norm):
+            return False
+        if self._mode == "collective":
+            self._wrapped.check_whole_gradients()
+        self._batches.add(gradients, samples, trained if self._mode == "collective" else None)
+        return True
+
+    def _settle_batches(self) -> bytes:
+        vector = self._vectors["gradients"]
+        if self._mode == "collective":
+            self._copier.read_gradients(vector, self._batches.take_sums())
+        tally = self._batches.take_tally()
+        if tally.reached and self._copier.holds_values:
+            vector.flat.div_(tally.good_samples)
+            self._mark_gradients(tally.reached)
+        return struct.pack("dQ", tally.bad_samples, tally.bad_batches)
 
     def _frozen_values(self) -> dict[str, Tensor]:
         return self._frozen_parameters()
 
-    def _choose_moments(self, in_fragments: bool) -> None:
+    def _choose_moments(self, sends_only_sgd: bool) -> None:
         """Fragments would average Adam's two moments of a weight at different times."""
         is_sgd = all(isinstance(one, torch.optim.SGD) for one in members_of(self._wrapped.inner))
-        self._average_moments = self._may_average_moments and (is_sgd or not in_fragments)
+        self._average_moments = self._may_average_moments and (is_sgd or not sends_only_sgd)
         self.divides_by_state = self._average_moments and not is_sgd
         # It is zero when the optimizer is to forget.
         self.own_memory = np.ones(0 if self._average_moments else 1, np.float32)
@@ -305,7 +367,7 @@ class TorchModel(TrainedModel):
         """Called by plan_for(). Returns a copy, because a Trainer may be using this object."""
         planned = copy.copy(self)
         planned._vectors = {}
-        planned._choose_moments(in_fragments=has_fragments and mode == "moshpit-sgd")
+        planned._fit_to_mode(mode, has_fragments or mode == "auto", "")
         planned._arrange_by_name(mode, "", int8=False)
         return planned
 
@@ -313,11 +375,13 @@ class TorchModel(TrainedModel):
     def _fit_to_run(self, plan: RunPlan) -> None:
         """Called by Trainer(). Puts the vectors into the run's order, or raises Error."""
         self._frozen_of_run = plan.frozen
-        self._is_auto = plan.mode == "auto"
-        has_moments = f"\n{layout.OPTIMIZER} " in plan.layout
-        self._choose_moments(plan.fragments > 1 and plan.mode == "moshpit-sgd" and not has_moments)
+        self._fit_to_mode(plan.mode, plan.fragments > 1, plan.layout)
+        self._parts.sends_state = self._average_moments and plan.mode not in ("auto", "outer")
+        self._is_on_device = not all(map(is_on_host, self._parameters().values()))
+        self._batches = DeviceBatches(self._bus)
+        self._parts.rounding_seed = None
         if not plan.layout and not plan.attachments:
-            self._arrange("", self._entries, PositionalBuffers(self.module))
+            self._arrange("", self._entries, PositionalBuffers(self.module, self._bus))
         last = {"outer": self.parameters.size, "auto": 0}.get(plan.mode, self.optimizer_state.size)
         length = self.parameters.size + self.statistics.size + last
         # A plan from plan_for() whose layout was cleared has the lengths of the named order.
@@ -328,6 +392,16 @@ class TorchModel(TrainedModel):
         self._watch = FrozenWatch({name: one for name, one in self._frozen_parameters().items()
                                    if not self.layout or name not in self._also_averaged})
 
+    def _fit_to_mode(self, mode: str, has_fragments: bool, text: str) -> None:
+        self._mode, self._aliases = mode, aliases_among(self._parameters())
+        if has_fragments:
+            self._aliases.refuse_overlap()
+        if mode == "collective":
+            self._wrapped.check_shareable()
+        has_moments = f"\n{layout.OPTIMIZER} " in text
+        is_unfit = has_fragments or self._wrapped.has_codes
+        self._choose_moments(mode == "moshpit-sgd" and is_unfit and not has_moments)
+
     def _survey(self) -> list[Entry]:
         trained = self._parameters()
         entries = [entry_for(layout.PARAMETER, *item) for item in trained.items()]
@@ -335,7 +409,8 @@ class TorchModel(TrainedModel):
 
     def _arrange_by_name(self, mode: str, text: str, int8: bool) -> NamedBuffers:
         """Takes the order of the layout `text`, or this model's own if that is empty."""
-        entries = self._survey()
+        left_out = {} if mode == "collective" else self._aliases.missing_from(text)
+        entries = [one for one in self._survey() if one.name not in left_out]
         kept = layout.OPTIMIZER if mode in ("outer", "auto") else None
         local = [one for one in entries if one.kind == kept]
         entries = [one for one in entries if one.kind != kept]
@@ -345,8 +420,8 @@ class TorchModel(TrainedModel):
             ours, entries = entries, layout.parse(text)
             layout.check_same_tensors(ours, entries)
         else:
-            entries += survey_names(self.module, entries)
-        buffers = NamedBuffers(self.module, self._also_averaged, entries, int8)
+            entries += survey_names(self.module, entries, left_out)
+        buffers = NamedBuffers(self.module, self._also_averaged, entries, int8, self._bus)
         self._arrange(text or layout.to_text(entries), entries + local, buffers)
         return buffers
 
@@ -383,11 +458,12 @@ class TorchModel(TrainedModel):
         return {name: parameter for name, parameter in parameters_of(self.module).items()
                 if name not in self._shapes}
 
-    def _tensors(self, part: str) -> dict[str, Tensor]:
-        if part == "parameters":
-            return self._parameters()
+    def _unique(self) -> dict[str, Tensor]:
+        return self._aliases.unique(self._parameters())
+
+    def _state(self) -> dict[str, Tensor]:
         state = self._wrapped.state(self._parameters()) if self._average_moments else {}
-        views = self._vectors[part].views
+        views = self._vectors["optimizer_state"].views
         for name in views.keys() - state.keys():
             views[name].zero_()
         if new := state.keys() - views.keys():
@@ -395,19 +471,6 @@ class TorchModel(TrainedModel):
                           "averaged or saved: add all parameter groups and create the scheduler "
                           "before you call plan_for().", TrainingWarning, stacklevel=2)
         return {name: tensor for name, tensor in state.items() if name in views}
-
-
-def _select(prefixes: Iterable[str], frozen: Iterable[str]) -> list[str]:
-    """Returns the frozen parameters that have these names or belong to these submodules."""
-    selected: list[str] = []
-    for prefix in [prefixes] if isinstance(prefixes, str) else prefixes:
-        names = [name for name in frozen if f"{name}.".startswith(f"{prefix}.")]
-        if not names:
-            raise Error("invalid_argument", f"also_average names '{prefix}', which has no frozen "
-                                            "parameter: use a name from named_parameters() or "
-                                            "named_modules().")
-        selected += names
-    return selected
 
 
 def _refuse_replicas() -> None:

@@ -12,6 +12,7 @@ from moshpit import Error, RunPlan
 from moshpit._moshpit import _load_file_or_newest, _typed_path, _weights_of
 from moshpit._state import extra_state, layout
 from moshpit._state.buffers import PositionalBuffers
+from moshpit._state.bus import Bus
 from moshpit._state.tensors import _prefix_of, dtype_named, entry_for, parameters_of
 
 _FIX = "pass the model that was trained, with the same layers frozen."
@@ -49,8 +50,9 @@ def load_state_dict(folder: Union[str, "os.PathLike[str]"],
         return _completed(weights, model, has_names=has_names, has_frozen=frozen > 0)
     if frozen:
         warnings.warn(f"The model has {frozen} frozen parameters, such as {first_frozen}, which no "
-                      "checkpoint holds. Pass model= to take them from your model, or load the "
-                      "result with strict=False.", stacklevel=2)
+                      "checkpoint holds. Build the model as for training (with LoRA, call "
+                      "get_peft_model()). Pass model= to take them from it, or load the result "
+                      "into it with strict=False.", stacklevel=2)
     return weights
 
 
@@ -67,7 +69,7 @@ def _positional_entries(model: Module) -> list[layout.Entry]:
     if not entries:
         raise Error("invalid_argument", f"All parameters of this model are frozen: {_FIX}")
     return entries + [entry._replace(kind=layout.AVERAGED)
-                      for entry in PositionalBuffers(model).statistics.entries]
+                      for entry in PositionalBuffers(model, Bus()).statistics.entries]
 
 
 def _warn_of_unexplained_values(plan: RunPlan, entries: list[layout.Entry]) -> None:

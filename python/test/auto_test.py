@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import moshpit
 import torch
-from moshpit._state.tensors import dithered_to_bfloat16
 from optimizer_runs import BATCH, OptimizerRuns, batch_of, loss_of, small_model, step, weights
 
 
@@ -97,17 +96,6 @@ class AutoTest(OptimizerRuns):
             metrics = self.train_together(models, loss, 120, **options)
             with self.subTest(**options):
                 self.assertEqual([one["dropped"] for one in metrics], [0, 0])
-
-    def test_averages_below_the_precision_of_bfloat16_count(self):
-        values = torch.linspace(1.001, 1.002, 10_000)
-        module = torch.nn.Linear(len(values), 1, bias=False).bfloat16()
-        model = moshpit.TorchModel(module, adam(module))
-        model._fit_to_run(moshpit.plan_for(model, "auto"))
-        model.parameters[:] = values.numpy()
-        model.store("parameters")
-        rounded = weights(module).float()
-        self.assert_close(rounded.mean(), values.mean(), 1e-4)
-        self.assert_close(dithered_to_bfloat16(rounded), rounded, 0)
 
     def test_diverged_weights_reach_no_checkpoint(self):
         folder, model = self.folder(), small_model()

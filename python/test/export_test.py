@@ -161,6 +161,9 @@ class Export(Runs):
         self.assertIn("16 frozen parameters", self.output)
         self.assert_same(moshpit.load_state_dict(folder, model=fresh), model.state_dict())
         self.assert_same(fresh.state_dict(), lora().state_dict())
+        self.assertIn("get_peft_model()", self.output)
+        fresh.load_state_dict(self.exported(folder), strict=False)
+        self.assert_same(fresh.state_dict(), model.state_dict())
 
     def test_the_model_gives_the_keys_and_must_fit(self):
         folder = self.saved(wrap(torch.nn.Linear(4, 2)))

@@ -9,6 +9,7 @@ import traceback
 import moshpit
 import torch
 from averaging_test import Test
+from devices import DEVICE
 
 BATCH = 6
 TIMEOUT = 180
@@ -23,7 +24,8 @@ forking = multiprocessing.get_context("fork")  # saves importing PyTorch again
 
 def small_model():
     torch.manual_seed(0)
-    return torch.nn.Sequential(torch.nn.Linear(4, 7), torch.nn.Tanh(), torch.nn.Linear(7, 1))
+    layers = torch.nn.Linear(4, 7), torch.nn.Tanh(), torch.nn.Linear(7, 1)
+    return torch.nn.Sequential(*layers).to(DEVICE)
 
 
 def batch_of(*key):
@@ -31,6 +33,7 @@ def batch_of(*key):
 
 
 def loss_of(model, x):
+    x = x.to(next(model.parameters()).device, non_blocking=True)
     return (model(x).squeeze(1) - 5 * x[:, 0].sin()).square().mean()
 
 
@@ -90,10 +93,12 @@ class OptimizerRuns(Test):
         return optimizer
 
     def fork(self, function, *arguments):
+        if DEVICE.type != "cpu":
+            self.skipTest("a forked process cannot use the device")
         process = Process(function, *arguments)
         self.addCleanup(process.process.kill)
         return process
 
     def assert_close(self, ours, theirs, tolerance=1e-6):
-        torch.testing.assert_close(torch.as_tensor(ours), torch.as_tensor(theirs), rtol=0,
-                                   atol=tolerance)
+        torch.testing.assert_close(torch.as_tensor(ours).cpu(), torch.as_tensor(theirs).cpu(),
+                                   rtol=0, atol=tolerance)

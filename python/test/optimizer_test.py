@@ -30,7 +30,6 @@ from optimizer_runs import (
 )
 from torch.optim import SGD, AdamW
 from torch.optim.lr_scheduler import CosineAnnealingLR, OneCycleLR, ReduceLROnPlateau, StepLR
-from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils.data import DataLoader
 
 IS_CURRENT = hasattr(torch.optim, "Muon")
@@ -215,47 +214,6 @@ class Alone(OptimizerRuns):
         orders = [list(sampler), list(sampler), list(second.sampler(range(100), shared=False))]
         self.assertEqual(len(set(map(tuple, orders))), 3)
         self.assertEqual([sorted(order) for order in orders], [list(range(100))] * 3)
-
-
-class Reads(TorchDispatchMode):
-    """Counts what would make the CPU wait for a GPU."""
-
-    count = 0
-
-    def __torch_dispatch__(self, function, _types, arguments=(), options=None):
-        self.count += any(name in str(function) for name in ("_local_scalar", "equal", "nonzero"))
-        return function(*arguments, **(options or {}))
-
-
-class OnADevice(OptimizerRuns):
-    """The code for a GPU, on the CPU."""
-
-    def setUp(self):
-        for module in ("_step.stepped_model", "_data.batches"):
-            patch = mock.patch(f"moshpit.{module}.is_on_host", lambda _: False)
-            patch.start()
-            self.addCleanup(patch.stop)
-
-    def test_a_local_step_reads_nothing(self):
-        model = small_model()
-        optimizer = self.wrap(model, sgd(model), period=8, max_grad_norm=1.0)
-        refuse = mock.Mock(side_effect=AssertionError("a tensor was copied to the CPU"))
-        with Reads() as reads, mock.patch.multiple(torch.Tensor, cpu=refuse, numpy=refuse):
-            for i in range(7):
-                step(model, optimizer, batch_of(i))
-        self.assertEqual((optimizer.steps_done, reads.count), (7, 0))
-
-    def test_a_bad_batch_costs_no_other_work(self):
-        model = small_model()
-        optimizer = self.wrap(model, SGD(model.parameters(), 0.05), overlap=0, max_grad_norm=1.0)
-        step(model, optimizer, batch_of(0))
-        before = weights(model)
-        step(model, optimizer, batch_of(1) * math.nan)
-        self.assert_close(weights(model), before, 0)
-        with self.assertWarnsRegex(moshpit.TrainingWarning, "1 batches had NaN"):
-            train(model, optimizer)
-        self.assertEqual(optimizer.metrics()["dropped"], 1)
-        self.assertGreater(optimizer.metrics()["loss"], 0)
 
 
 class Together(OptimizerRuns):

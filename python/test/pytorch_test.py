@@ -236,8 +236,9 @@ class TorchModel(Test):
         network = small_network()
         self.assert_error("invalid_argument", "do not belong to this module", moshpit.TorchModel,
                           network, OPTIMIZERS["sgd"](small_network().parameters()))
-        self.assert_error("invalid_argument", "Rprop starts with non-zero", moshpit.TorchModel,
-                          network, torch.optim.Rprop(network.parameters()))
+        self.assert_error("invalid_argument", "does not start at zero", moshpit.plan_for,
+                          moshpit.TorchModel(network, torch.optim.Rprop(network.parameters())),
+                          "collective")
         network.requires_grad_(False)
         self.assert_error("invalid_argument", "nothing to train", moshpit.TorchModel, network,
                           OPTIMIZERS["sgd"](network.parameters()))

@@ -14,6 +14,7 @@ from unittest import mock
 import moshpit
 import torch
 from moshpit._folder.own_folder import OwnFolder
+from moshpit._run import saver
 from optimizer_runs import TIMEOUT, OptimizerRuns, batch_of, forking, small_model, step, weights
 from resume_test import FOLDERS, start, train
 from torch.optim.lr_scheduler import StepLR
@@ -65,6 +66,19 @@ class Saves(OptimizerRuns):
             step(model, optimizer, batch_of(1))
             may_write.set()
         self.assertEqual(saved, [True, first, True, model[0].bias.tolist()])
+
+    def test_a_stop_supersedes_a_long_save_that_has_hardly_begun(self):
+        folder, model, may_write = self.folder(), small_model(), threading.Event()
+        write, wait = OwnFolder.write, saver.Saver.wait
+        with mock.patch.object(OwnFolder, "write", lambda *a: may_write.wait(10) and write(*a)), \
+                mock.patch.object(saver.Saver, "wait", lambda own: may_write.set() or wait(own)), \
+                mock.patch.object(saver, "_WORTH_SUPERSEDING", 0), \
+                self.assertLogs("moshpit") as logs, \
+                start(model, checkpoints=folder, checkpoint_every=1e-9) as optimizer:
+            for done in range(2):
+                step(model, optimizer, batch_of(done))
+        self.assertEqual(sum("checkpoint" in line for line in logs.output), 1)
+        self.assert_close(moshpit.load_state_dict(folder)["0.bias"], model[0].bias, 0)
 
     def test_a_kill_during_a_save_leaves_a_whole_checkpoint(self):
         folder, delays = self.folder(), random.Random(1)

@@ -8,12 +8,14 @@ import pathlib
 import tempfile
 import threading
 import unittest
+from unittest import mock
 
 import moshpit
 import numpy as np
 import torch
 from averaging_test import pair, together
 from moshpit._moshpit import _for_slow_links
+from moshpit._state.pieces import Piece
 from optimizer_runs import BATCH, TIMEOUT, batch_of, loss_of, small_model, step, weights, wrap
 from torch.nn.utils import vector_to_parameters
 from torch_runs import Runs
@@ -85,21 +87,21 @@ class Streaming(Runs):
             self.assertLess((weights(trained.module) - plain).abs().max().item(), 1e-6)
 
     def test_a_step_copies_only_the_tensors_of_its_fragment(self):
-        class Counting(moshpit.TorchModel):
-            def _fetch_tensor(self, part, tensor, view):
-                fetched.add((part, tensor.data_ptr()))
-                super()._fetch_tensor(part, tensor, view)
+        def counting(piece, get=Piece.get):
+            fetched.add(piece.tensor.data_ptr())
+            return get(piece)
 
         fetched = set()
         model = torch.nn.Sequential(*(torch.nn.Linear(4, 4, bias=False) for _ in range(4)))
-        trained = Counting(model, torch.optim.SGD(model.parameters(), lr=0.1))
+        trained = moshpit.TorchModel(model, torch.optim.SGD(model.parameters(), lr=0.1))
         _, trainer = self.start(trained, "outer", period=4, fragments=4)
         for _ in model:  # the first step measures the updates of all fragments
             self.advance(trainer, trained)
         for layer in model:
             fetched.clear()
-            self.advance(trainer, trained)
-            self.assertEqual(fetched, {("parameters", layer.weight.data_ptr())})
+            with mock.patch.object(Piece, "get", counting):
+                self.advance(trainer, trained)
+            self.assertEqual(fetched, {layer.weight.data_ptr()})
 
     def test_peers_with_buffers_end_alike_in_both_modes(self):
         def make():

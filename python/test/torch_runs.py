@@ -6,6 +6,7 @@ import threading
 import moshpit
 import torch
 from averaging_test import Test, pair, together
+from devices import DEVICE
 
 BATCH = 8
 MODES = {"moshpit-sgd": {"period": 2}, "outer": {"period": 2},
@@ -13,13 +14,15 @@ MODES = {"moshpit-sgd": {"period": 2}, "outer": {"period": 2},
 
 
 def wrap(module, kind=torch.optim.SGD, **options):
+    if DEVICE.type != "cpu":
+        module.to(DEVICE)
     return moshpit.TorchModel(module, kind(list(module.parameters()), **{"lr": 0.1, **options}))
 
 
 def backward(trained):
     trained.optimizer.zero_grad()
-    dtype = next(trained.module.parameters()).dtype
-    trained.module(torch.randn(BATCH, 4).to(dtype)).float().square().mean().backward()
+    like = next(trained.module.parameters())
+    trained.module(torch.randn(BATCH, 4).to(like)).float().square().mean().backward()
 
 
 def train(trainer, trained, batch=backward):

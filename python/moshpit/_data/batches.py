@@ -1,5 +1,7 @@
 """The batches of one peer: a sampler that differs between peers, and a watch on what they feed."""
 
+import collections
+import contextlib
 import hashlib
 import inspect
 import itertools
@@ -13,13 +15,15 @@ from torch.nn import Module
 from torch.utils.data import Sampler
 
 from moshpit import Error
-from moshpit._state.tensors import bytes_of, is_dense, is_on_host
+from moshpit._state.bus import Bus
+from moshpit._state.shards import local_part
+from moshpit._state.tensors import bytes_of, is_dense
 
 T = TypeVar("T")
 
 _BATCHES_HASHED = 2
 _VALUES_HASHED = 4096  # of each tensor
-_LOSSES_KEPT = 64  # on the device, between two averaging steps
+_LOSSES_KEPT = 64  # of those that a device delivers at once
 
 
 class PeerSampler(Sampler[int]):
@@ -68,17 +72,19 @@ def repeated(loader: Iterable[T], is_stopping: Callable[[], bool]) -> Iterator[T
 
 
 class BatchWatch:
-    """Sees the model's inputs and loss through a forward hook, and leaves them on their device."""
+    """Sees the model's inputs and loss through a forward hook, without waiting for a device."""
 
-    def __init__(self, module: Module) -> None:
+    def __init__(self, module: Module, bus: Bus) -> None:
+        self._bus = bus
         self._latest = _LatestCall()
         self._handle: Any = None
         if not isinstance(module, torch.jit.ScriptModule):  # which takes no hooks
             known = inspect.signature(Module.register_forward_hook).parameters
             options = {"with_kwargs": True} if "with_kwargs" in known else {}
             self._handle = module.register_forward_hook(self._latest, **options)
-        self._first_batches: Optional[list[list[Tensor]]] = []
-        self._losses: list[Tensor] = []
+        self._steps = 0
+        self._samples: list[Optional[bytes]] = []  # of the first batches; None until it is here
+        self._losses: collections.deque[float] = collections.deque(maxlen=_LOSSES_KEPT)
         self._told: object = None
 
     def saw(self, batch: object) -> None:
@@ -94,29 +100,38 @@ class BatchWatch:
         loss = next((one for one in (self._told, returned, found)
                      if isinstance(one, (Tensor, int, float))), None)
         self._told = None
-        if loss is not None:
-            value = loss.detach() if isinstance(loss, Tensor) else torch.tensor(loss, device="cpu")
-            self._losses = [*self._losses[1 - _LOSSES_KEPT:], value]
-        if self._first_batches is not None and len(self._first_batches) < _BATCHES_HASHED:
-            self._first_batches.append([_sample_of(one) for one in _tensors_in(inputs)])
+        self._steps += 1
+        # The output of a CUDA graph is valid only until its next replay, and then raises.
+        with contextlib.suppress(RuntimeError):
+            if isinstance(loss, Tensor):
+                self._bus.read(local_part(loss).detach().float().mean(),
+                               lambda value: self._losses.append(float(value)))
+            elif loss is not None:
+                self._losses.append(float(loss))
+            for one in _tensors_in(inputs) if self._steps <= _BATCHES_HASHED else ():
+                self._read_sample(_sample_of(one))
+        self._bus.poll()
 
-    def take_loss(self, may_wait: bool) -> Optional[float]:
-        """Returns the mean of the losses since it last returned one."""
-        if not self._losses or not (may_wait or all(map(is_on_host, self._losses))):
-            return None
-        losses, self._losses = self._losses, []
-        return sum(float(one.float().mean()) for one in losses) / len(losses)
+    def take_loss(self) -> Optional[float]:
+        """Returns the mean of the losses that have arrived since it last returned one."""
+        losses = [*filter(math.isfinite, self._losses)] or [*self._losses]
+        self._losses.clear()
+        return sum(losses) / len(losses) if losses else None
 
-    def take_digest(self, may_wait: bool) -> int:
+    def take_digest(self) -> int:
         """Returns a hash of the first batches once, and otherwise 0."""
-        if self._first_batches is None or len(self._first_batches) < _BATCHES_HASHED:
+        if self._steps < _BATCHES_HASHED or None in self._samples:
             return 0
-        samples = [sample for batch in self._first_batches for sample in batch]
-        if not (may_wait or all(map(is_on_host, samples))):
-            return 0
-        self._first_batches = None
-        data = b"".join(bytes_of(sample).numpy().tobytes() for sample in samples)
+        data, self._samples = b"".join(filter(None, self._samples)), []
         return int.from_bytes(hashlib.sha256(data).digest()[:8], "little") if data else 0
+
+    def _read_sample(self, sample: Tensor) -> None:
+        def keep(values: Tensor) -> None:
+            self._samples[index] = bytes_of(values).numpy().tobytes()
+
+        index = len(self._samples)
+        self._samples.append(None)
+        self._bus.read(sample, keep)
 
     def close(self) -> None:
         if self._handle is not None:

@@ -16,7 +16,7 @@ from moshpit._base.log import logger
 from moshpit._data.batches import BatchWatch
 from moshpit._data.feed import FeedTerms
 from moshpit._folder.own_folder import OwnFolder
-from moshpit._moshpit import Checkpoint, Peer, StepReport, Trainer
+from moshpit._moshpit import Checkpoint, Peer, StepReport, Trainer, _describe_final_model
 from moshpit._run.arrival import arrive, course_from
 from moshpit._run.monitor import Monitor
 from moshpit._run.saver import Saver, restore
@@ -87,18 +87,19 @@ class Membership:
 
     def step(self, samples: float, watch: BatchWatch, compares_batches: bool) -> None:
         assert self._monitor is not None
-        if (loss := watch.take_loss(may_wait=False)) is not None:
+        if (loss := watch.take_loss()) is not None:
             self._loss = loss
         began = self._monitor.waits_since = time.monotonic()
         self._relay.computing = 0.0
-        reports = self.trainer.after_batch(samples, self._loss or 0.0)
+        if self._loss is None:
+            self.peer.publish_progress(self.trainer.local_steps() + 1, 0.0)
+        reports = self.trainer.after_batch(samples, self._loss)
         self._waited += time.monotonic() - began - self._relay.computing
         self._monitor.waits_since = None
         self._note(reports)
-        # Applying an average has synchronized the device anyway.
-        if (loss := watch.take_loss(may_wait=bool(reports))) is not None:
+        if (loss := watch.take_loss()) is not None:
             self._loss = loss
-        if compares_batches and (digest := watch.take_digest(may_wait=bool(reports))):
+        if compares_batches and (digest := watch.take_digest()):
             self._digest = digest
             self.peer.publish_data_digest(digest)
         self._warn_of_same_batches()
@@ -115,10 +116,10 @@ class Membership:
             self._note(self.trainer.end_period())
         self._monitor.look_up_members()
         self._warn_of_same_batches()
-        self._finish()
+        origin = self._finish()
         self._monitor.stop()
         self.is_complete = True
-        logger.info("The run is complete after %d steps.", self._settings.steps)
+        logger.info("The run is complete after %d steps. %s", self._settings.steps, origin)
         self._save_last()
         if self._own:
             self._own.close()
@@ -184,7 +185,7 @@ class Membership:
             "bytes_received": snapshot.bytes_received,
             "waiting_fraction": self._waited / (time.monotonic() - self._began),
             "failed_rounds": self._monitor.failed_rounds,
-            "dropped": self.trainer.dropped() + self._relay.zeroed_batches,
+            "dropped": self.trainer.dropped(),
             **_shares_of([own], ""),
             **_shares_of([own, *self._monitor.time_uses()], "fleet_"),
         }
@@ -206,6 +207,7 @@ class Membership:
         self.saved_loop = restore(checkpoint, self._relay) if checkpoint else b""
         if not checkpoint or checkpoint.step < plan.steps:  # a complete run's folder stays as it is
             self._saver = self._new_saver()
+        self._relay.tell_of_local_state()
         self._monitor.is_starting, self._monitor.waits_since = False, None
         self._monitor.look_up_members()
         if self.trainer.has_state():
@@ -220,10 +222,10 @@ class Membership:
                          lambda: folder._is_its_turn(peer))
         return Saver(self._relay, every, own.path, own.write, lambda: True) if own else None
 
-    def _finish(self) -> None:
+    def _finish(self) -> str:
         """A peer that was busy until the others had left takes the final model from the folder."""
         try:
-            self.trainer.finish()
+            return _describe_final_model(self.trainer.finish())
         except Error as error:
             if not (self._folder and self._saver) or error.code != "unreachable":
                 raise
@@ -233,6 +235,7 @@ class Membership:
                 raise
             del self.trainer
             self.trainer = Trainer(self.peer, self._relay, final, timeout=0.1)
+            return "The final model was taken from the folder."
 
     def _open_peer(self) -> Optional[Checkpoint]:
         settings = self._settings

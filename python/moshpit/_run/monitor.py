@@ -31,7 +31,7 @@ class Monitor:
         self._lost_at: dict[str, int] = {}  # their records outlive them
         self._digests: dict[int, str] = {}
         self._steps_alone = 0
-        self._partition = ""  # the latest message about one
+        self._partition = self._helper_trouble = ""  # the latest message about one
         self._said_at: dict[str, float] = {}
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._watch, name="moshpit-monitor", daemon=True)
@@ -106,11 +106,13 @@ class Monitor:
 
     def _why_alone(self) -> str:
         peer = self._peer()
+        if self._helper_trouble:
+            return self._helper_trouble
         if not self._others or peer is None:
             return "no other peer is in the run. Others can join at any time."
         return peer.snapshot().advice or (
             "other peers are in the run, but did not average with it. They may be busy or gone, "
-            "or all behind NAT: one machine of each group needs an open port.")
+            "or all behind NAT: start `moshpit helper` on a machine with an open port.")
 
     def _watch(self) -> None:
         while not self._stopped.wait(_TICK) and self._tick():
@@ -122,10 +124,14 @@ class Monitor:
             return False
         if self._is_due("lookup", _LOOKUP_PER_PEER * self.peers()):
             self.look_up_members()
-        partition = peer.snapshot().partition
+        snapshot = peer.snapshot()
+        partition = snapshot.partition
         if partition != self._partition:
             self._partition = partition
             logger.warning("%s", partition)
+        if snapshot.helper_trouble != self._helper_trouble:
+            self._helper_trouble = snapshot.helper_trouble
+            logger.warning("%s", self._helper_trouble or "A helper is in use again.")
         since = self.waits_since
         if since is not None:
             self._tell_of_wait(peer, time.monotonic() - since)

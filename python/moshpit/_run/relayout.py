@@ -19,7 +19,7 @@ _OF_TENSORS = ("mode", "layout", "elements", "changes", "frozen")
 
 def rearranged(checkpoint: Checkpoint, plan: RunPlan, model: Any) -> Checkpoint:
     """Returns the checkpoint itself if it fits the plan, or if it cannot be made to."""
-    if not _is_convertible(checkpoint.plan, plan):
+    if not _is_convertible(checkpoint.plan, plan, model):
         return checkpoint
     old = _Tensors(checkpoint, model)
     model._fit_to_run(plan)
@@ -56,7 +56,7 @@ class _Tensors:
         last = trained if plan.mode == "outer" else _entries(plan, OPTIMIZER)
         first, buffers, rest = np.split(sections["state"],
                                         [_length(trained), plan.elements - _length(last)])
-        names = {one.name for one in trained}
+        names = {one.name for one in trained} | model._aliases.first_names.keys()
         local = [one for one in model.moments() if one.name.rpartition(":")[0] in names]
         self.parts = {"parameters": _split(first, trained),
                       "moments": _split(sections.get("optimizer", rest[:0]), local),
@@ -76,16 +76,18 @@ class _Tensors:
                     view[:] = added[name].numpy().ravel()
 
 
-def _is_convertible(old: RunPlan, new: RunPlan) -> bool:
+def _is_convertible(old: RunPlan, new: RunPlan, model: Any) -> bool:
     """A script that begins to set a period or a codec goes from auto mode to moshpit-sgd."""
     leaves_auto = (old.mode, new.mode) == ("auto", "moshpit-sgd")
     if not (old.layout and new.layout and (leaves_auto or old.mode == new.mode)):
         return False
     before, after = set(_entries(old, PARAMETER)), set(_entries(new, PARAMETER))
     moves_moments = bool(_entries(old, OPTIMIZER)) != bool(_entries(new, OPTIMIZER))
-    is_needed = before < after or leaves_auto or (moves_moments and old.fragments != new.fragments)
+    may_move = old.fragments != new.fragments or model._wrapped.has_codes
+    is_needed = before != after or leaves_auto or (moves_moments and may_move)
+    lost = {one.name for one in before - after} - model._aliases.first_names.keys()
     same_buffers = _entries(old, *_OF_BUFFERS) == _entries(new, *_OF_BUFFERS)
-    return is_needed and before <= after and same_buffers
+    return is_needed and not lost and same_buffers
 
 
 def _check_frozen(plan: RunPlan, model: Any, added: dict[str, Any]) -> None:

@@ -11,6 +11,8 @@ from moshpit._base import log
 from moshpit._folder.checkpoints import Taken
 from moshpit._moshpit import Checkpoint, Trainer, _CheckpointPolicy, _sections, _take_checkpoint
 
+_WORTH_SUPERSEDING = 10**7  # parameters; a smaller model is saved within a second
+
 
 class Saver:
     def __init__(self, model: Any, every: Optional[float], folder: object,
@@ -43,10 +45,12 @@ class Saver:
         failure = self._writing.exception()
         self._writing = None
         self._policy.save_ended(self._now())
-        if failure:
+        if failure and getattr(failure, "code", "") != "cancelled":
             log.warn(f"Cannot save a checkpoint in {self._folder}: {failure}")
 
     def save_last(self, trainer: Trainer, steps_done: int, is_final: bool) -> None:
+        if self._writing and self._model.parameters.size >= _WORTH_SUPERSEDING:
+            self._supersede()
         self.wait()
         if not trainer.has_state():
             return
@@ -64,8 +68,11 @@ class Saver:
         if (moments := self._model.unshared_moments().array).size:
             self._model.copy_unshared_moments(to_optimizer=False)
             sections["optimizer"] = moments
-        step, save = _take_checkpoint(trainer, copies, [("position", str(steps_done))], sections)
+        notes = [("position", str(steps_done))]
+        step, save, self._supersede = _take_checkpoint(trainer, copies, notes, sections)
         self._sections = sections  # without a copy, save() reads them
+        if copies:
+            self._model.unshared_moments().release_all_but(())
         return Taken(step, save)
 
     def _now(self) -> float:
@@ -79,4 +86,5 @@ def restore(checkpoint: Checkpoint, model: Any) -> bytes:
     if saved is not None and saved.size == moments.size and np.isfinite(saved).all():
         moments[:] = saved
         model.copy_unshared_moments(to_optimizer=True)
+        model.unshared_moments().release_all_but(())
     return sections["loop"].tobytes() if "loop" in sections else b""

@@ -17,6 +17,8 @@ from torch.nn import Module
 
 from moshpit import Error, TrainingWarning
 from moshpit._state import extra_state
+from moshpit._state.bus import Bus
+from moshpit._state.host_copies import HostCopies
 from moshpit._state.layout import ATTACHMENT, BUFFER, CHANGED, EXTRA, NON_PERSISTENT, ROOM, Entry
 from moshpit._state.tensors import (
     Buffer,
@@ -41,8 +43,9 @@ _ALIGNMENT = 16  # the size of a complex128
 class PositionalBuffers:
     """For a plan without a layout: all finite float buffers are averaged, in the module's order."""
 
-    def __init__(self, module: Module) -> None:
+    def __init__(self, module: Module, bus: Bus) -> None:
         self._module = module
+        self.copies = HostCopies(bus)
         unique: dict[Tensor, Entry] = {}
         for name, buffer in buffers_of(module).items():
             tensor = buffer.tensor
@@ -56,13 +59,18 @@ class PositionalBuffers:
     def check(self) -> None:
         self._tensors()
 
+    def prefetch(self) -> None:
+        self.copies.prefetch(self._tensors())
+
     def fetch(self, part: str) -> None:
-        for name, tensor in self._tensors().items():
+        for name, tensor in self.copies.of(self._tensors()).items():
             self.statistics.views[name].copy_(tensor)
 
     def store(self, part: str) -> None:
-        for name, tensor in self._tensors().items():
+        tensors = self._tensors()
+        for name, tensor in self.copies.of(tensors).items():
             _store_mean(tensor, self.statistics.views[name])
+        self.copies.write_back(tensors)
 
     def _tensors(self) -> dict[str, Tensor]:
         found = buffers_of(self._module) if self.statistics.entries else {}
@@ -100,7 +108,8 @@ class NamedBuffers:
     """For a plan with a layout. `entries` are the run's, and fit this module."""
 
     def __init__(self, module: Module, also_averaged: Iterable[str], entries: list[Entry],
-                 int8: bool) -> None:
+                 int8: bool, bus: Bus) -> None:
+        self.copies = HostCopies(bus)
         self._module = module
         self._also_averaged = also_averaged
         self._int8 = int8
@@ -120,7 +129,7 @@ class NamedBuffers:
     def begin(self) -> None:
         """Takes the buffers as they are now for those that the run starts with."""
         self.statistics.flat.zero_()
-        for name, tensor in self._tensors().items():
+        for name, tensor in self.copies.of(self._tensors()).items():
             self._exact[name].copy_(tensor)
         for name, buffer in buffers_of(self._module).items() if self._int8 else ():
             if name.endswith("running_var") and buffer.owner.training and name in self._index:
@@ -130,11 +139,14 @@ class NamedBuffers:
     def check(self) -> None:
         self._tensors()
 
+    def prefetch(self) -> None:
+        self.copies.prefetch(self._tensors())
+
     def fetch(self, part: str) -> None:
         if part == "statistics":
             self._fetch_statistics()
             return
-        for name, tensor in self._tensors().items():
+        for name, tensor in self.copies.of(self._tensors()).items():
             if name not in self._index:
                 self._exact[name].copy_(tensor)
         if self._room is not None:
@@ -143,12 +155,16 @@ class NamedBuffers:
     def store(self, part: str) -> None:
         if part == "statistics":
             self._changed = {name for name, i in self._index.items() if self._flags[i] > 0}
-        for name, tensor in self._tensors().items():
+        tensors, written = self._tensors(), []
+        for name, tensor in self.copies.of(tensors).items():
             if name in self._changed:
                 if part == "statistics":
                     _store_mean(tensor, self.statistics.views[name])
+                    written.append(name)
             elif (name in self._index or part == "attachments") and self._differs(name, tensor):
                 assign(tensor, as_real(self._exact[name]))
+                written.append(name)
+        self.copies.write_back({name: tensors[name] for name in written})
         if part == "attachments" and self._room is not None:
             data = self._room.numpy().tobytes().rstrip(b"\0")
             states = extra_state.decode(data)
@@ -156,7 +172,7 @@ class NamedBuffers:
                 owner.set_extra_state(states[name])
 
     def _fetch_statistics(self) -> None:
-        for name, tensor in self._tensors().items():
+        for name, tensor in self.copies.of(self._tensors()).items():
             if name not in self._index:
                 continue
             if name not in self._changed and self._differs(name, tensor):
@@ -214,8 +230,10 @@ def _warn_of_custom_entries(module: Module) -> None:
     known = {id(tensor) for tensor in (*module.parameters(), *module.buffers())}
     state = module.state_dict(keep_vars=True)
     for name, value in state.items():
-        # Quantization libraries list the scales of a frozen weight below its name.
-        is_part_of_a_weight = any(name[:i] in state for i, mark in enumerate(name) if mark == ".")
+        # Quantization libraries list the scales of a frozen weight below its name, or beside it.
+        beside = state.get(name[:name.rfind(".") + 1] + "weight")
+        is_part_of_a_weight = getattr(beside, "dtype", None) == torch.int8 or any(
+            name[:i] in state for i, mark in enumerate(name) if mark == ".")
         if id(value) not in known and not name.endswith("_extra_state") and not is_part_of_a_weight:
             warnings.warn(f"{name} is in state_dict(), but is no parameter, buffer or extra state, "
                           "so other peers and checkpoints do not get it: register it as a buffer, "

@@ -6,7 +6,6 @@ is all zero shows that no peer's batch reached the parameter.
 """
 
 from collections.abc import Iterable
-from typing import Optional
 
 import torch
 from torch import Tensor
@@ -16,39 +15,37 @@ from moshpit._state.tensors import as_real, assign
 _MARKER = 2.0**-90  # far below any gradient that matters, and still a float32 when weighted
 
 
-def fetch_gradient(gradient: Optional[Tensor], copy: Tensor) -> None:
-    if gradient is None or copy.numel() == 0:
-        copy.zero_()
-        return
-    copy.copy_(as_real(gradient.to_dense() if gradient.is_sparse else gradient))
-    values = copy.numpy().reshape(-1)
-    if values[0] == 0:
-        values[0] = _MARKER
+def mark_as_reached(copy: Tensor) -> None:
+    first = copy.numpy().reshape(-1)[:1]
+    first[first == 0] = _MARKER
 
 
-def store_gradient(parameter: Tensor, copy: Tensor, sparse: bool) -> None:
-    """With `sparse`, the gradient has only the rows that some peer's batch reached."""
-    values = copy.numpy().reshape(-1)
-    if not parameter.requires_grad or not (values[:1].any() or values.any()):
-        parameter.grad = None
-        return
+def is_reached(mean: Tensor, sparse: bool) -> bool:
+    """Also removes the mark. A sparse gradient needs a row that is not zero."""
+    values = mean.numpy().reshape(-1)
+    if not (values[:1].any() or values.any()):
+        return False
     if abs(values[0]) <= 2 * _MARKER:
         values[0] = 0
+    return not sparse or bool(values.any())
+
+
+def store_gradient(parameter: Tensor, sparse: bool, mean: Tensor) -> None:
+    """With `sparse`, the gradient has only the rows that some peer's batch reached."""
     gradient = parameter.grad
     if gradient is None or gradient.is_sparse:
         gradient = torch.empty_like(parameter)
-    assign(gradient, copy)
-    if sparse:
-        parameter.grad = gradient.to_sparse(1) if values.any() else None
-    else:
-        parameter.grad = gradient
+    assign(gradient, mean)
+    parameter.grad = gradient.to_sparse(1) if sparse else gradient
 
 
 def are_finite(parameters: Iterable[Tensor]) -> bool:
     gradients = [parameter.grad for parameter in parameters if parameter.grad is not None]
     dense = [as_real(one._values() if one.is_sparse else one) for one in gradients]
-    # Both ends are NaN if one number is. The list lets a GPU start all before it answers.
-    return all([torch.stack(_ends(one)).isfinite().all() for one in dense if one.numel() > 0])
+    ends: dict[torch.device, list[Tensor]] = {}
+    for one in filter(Tensor.numel, dense):  # both ends are NaN if one number is
+        ends.setdefault(one.device, []).extend(_ends(one))
+    return all(torch.stack(numbers).isfinite().all() for numbers in ends.values())
 
 
 def _ends(tensor: Tensor) -> tuple[Tensor, Tensor]:

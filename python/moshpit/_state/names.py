@@ -14,7 +14,7 @@ from moshpit._state.tensors import buffers_of, dtype_name, modules_of, parameter
 _STORED_AS = {"real": "float32", "complex": "complex64"}
 
 
-def survey_names(module: Module, entries: list[Entry]) -> list[Entry]:
+def survey_names(module: Module, entries: list[Entry], aliases: dict[str, str]) -> list[Entry]:
     """Returns the dtypes, the other names of tied parameters, and the number of frozen ones."""
     stored = {entry.name: _STORED_AS.get(entry.dtype, entry.dtype)
               for entry in entries if entry.kind in (PARAMETER, BUFFER, ATTACHMENT)}
@@ -22,11 +22,12 @@ def survey_names(module: Module, entries: list[Entry]) -> list[Entry]:
     buffers = {name: buffer.tensor for name, buffer in buffers_of(module).items()}
     lines = _dtypes(stored, parameters | buffers)
     first_names = {tensor: name for name, tensor in parameters.items() if name in stored}
+    first_names |= {parameters[name]: first for name, first in aliases.items()}
     lines += [Entry(TIED, prefix + key, (), first_names[tensor])
               for prefix, owner in modules_of(module) for key, tensor in owner._parameters.items()
               if tensor is not None and first_names.get(tensor, prefix + key) != prefix + key]
     # One line for all, because a large base model has more names than a layout has room for.
-    if frozen := [name for name in parameters if name not in stored]:
+    if frozen := [name for name in parameters if name not in stored and name not in aliases]:
         lines.append(Entry(FROZEN, frozen[0], (len(frozen),), "-"))
     return lines
 

@@ -1,6 +1,6 @@
 """Optimizers: several optimizers behind the interface of one, such as Muon and AdamW."""
 
-from collections.abc import Iterable, Iterator, MutableMapping
+from collections.abc import Container, Iterable, Iterator, MutableMapping
 from typing import Any, Callable, Optional, Union
 
 from torch import Tensor
@@ -13,6 +13,8 @@ OneOrMore = Union[Optimizer, Iterable[Optimizer]]
 
 class Optimizers(Optimizer):
     """Has no groups or state of its own: it shows those of its members, and steps them in turn."""
+
+    _left_out: Container[Optimizer] = ()  # of step()
 
     def __init__(self, optimizers: OneOrMore) -> None:
         self.members = list(optimizers) if isinstance(optimizers, Iterable) else [optimizers]
@@ -41,9 +43,19 @@ class Optimizers(Optimizer):
 
     def step(self, closure: Optional[Callable[[], Any]] = None) -> Any:
         loss = closure() if closure else None
-        for member in self.members:
+        for member in stepped_by(self):
             member.step()
         return loss
+
+    def train(self) -> None:
+        """Calls train() of the optimizers that have it, as schedule-free ones do."""
+        for member in self.members:
+            getattr(member, "train", bool)()
+
+    def eval(self) -> None:
+        """Likewise for eval()."""
+        for member in self.members:
+            getattr(member, "eval", bool)()
 
     def zero_grad(self, *args: Any, **kwargs: Any) -> None:
         for member in self.members:
@@ -84,6 +96,10 @@ def as_one(optimizers: OneOrMore) -> Optimizer:
 
 def members_of(optimizer: Optimizer) -> list[Optimizer]:
     return optimizer.members if isinstance(optimizer, Optimizers) else [optimizer]
+
+
+def stepped_by(optimizer: Optimizer) -> list[Optimizer]:
+    return [one for one in members_of(optimizer) if one not in getattr(optimizer, "_left_out", ())]
 
 
 def name_of(optimizer: Optimizer) -> str:

@@ -13,7 +13,8 @@ from moshpit import Error
 from moshpit._base.patches import replace_step
 from moshpit._state.layout import OPTIMIZER, Entry
 from moshpit._state.optimizer_list import members_of, name_of
-from moshpit._state.tensors import as_real, entry_for
+from moshpit._state.shards import gathered, is_sharded, local_part
+from moshpit._state.tensors import as_real, entry_for, inner_tensors, is_plain
 
 _SETTINGS_LIMIT = 200  # bytes, as in TrainedModel.optimizer_settings()
 _SWITCHES = ("amsgrad", "centered", "maximize", "nesterov")  # others only choose a kernel
@@ -42,6 +43,9 @@ class WrappedOptimizer:
         self._given: Any = given
         self._own_step: Optional[Callable[[], object]] = None  # once replace_step() was called
         self._stateless: set[Tensor] = set()  # as all parameters are in plain SGD
+        self.why_local = ""  # the reason why peers cannot average the state, once survey() ran
+        self.has_codes = False  # 8-bit state, whose mean is not the code of the mean
+        self._is_storable = True
         self._seen = {name: (one, placement_of(one)) for name, one in trained.items()}
         for member in members_of(inner):
             closure = inspect.signature(type(member).step).parameters.get("closure")
@@ -83,6 +87,13 @@ class WrappedOptimizer:
                                             "gradients: call trained.step_with(trainer, samples) "
                                             "once, and optimizer.step() instead of after_batch().")
 
+    def check_shareable(self) -> None:
+        if self.why_local:
+            raise Error("invalid_argument", "In collective mode all peers share one optimizer "
+                                            f"state, but that of {name_of(self.inner)} cannot be "
+                                            f"averaged: {self.why_local}. Use the default mode, or "
+                                            "an optimizer such as SGD, Adam or AdamW.")
+
     def follow(self, trained: dict[str, Tensor]) -> None:
         """Moves and casts the state along with parameters that were moved, cast or replaced."""
         for name, parameter in trained.items():
@@ -95,17 +106,28 @@ class WrappedOptimizer:
                 self._replace(old, parameter)
             state = self.inner.state.get(parameter, {})
             for key, value in state.items():
-                if isinstance(value, Tensor):
+                if isinstance(value, Tensor) and not hasattr(value, "is_paged"):
                     state[key] = self._moved(key, value, parameter, before)
 
     def survey(self, trained: dict[str, Tensor]) -> list[Entry]:
-        """Returns the layout of the state, and leaves the optimizer as it was."""
+        """Returns the layout of the state that can be saved. The optimizer stays as it was."""
         self._stateless.clear()
         new = [one for one in trained.values() if not self.inner.state.get(one)]
-        entries = [entry_for(OPTIMIZER, *item) for item in self.state(trained).items()]
-        for parameter in new:
-            self.inner.state.pop(parameter, None)
-        return entries
+        state = self.state(trained)
+        self.has_codes = any(one.element_size() == 1 and one.dim() for one in state.values())
+        if not any(hasattr(one, "is_paged") for one in state.values()):  # which is never freed
+            for parameter in new:
+                self.inner.state.pop(parameter, None)
+        return [entry_for(OPTIMIZER, *item) for item in state.items() if self._is_storable]
+
+    def store_numbers(self, trained: dict[str, Tensor], state: dict[str, Tensor]) -> None:
+        """For a Python number, such as a step count, state() has returned only a copy."""
+        for name, parameter in trained.items():
+            own = self.inner.state.get(parameter, {})
+            for key, old in own.items():
+                if isinstance(old, (int, float)) and f"{name}:{key}" in state:
+                    number = state[f"{name}:{key}"].item()
+                    own[key] = number if isinstance(old, float) else type(old)(round(number))
 
     def state(self, trained: dict[str, Tensor]) -> dict[str, Tensor]:
         """Returns the state as PARAMETER:KEY, and creates it where no step has done so."""
@@ -167,15 +189,18 @@ class WrappedOptimizer:
         return torch.empty_like(parameter, dtype=dtype).copy_(value)
 
     def _state_of(self, parameter: Tensor, name: str) -> dict[str, Tensor]:
-        state = self.inner.state[parameter]
-        for key, value in state.items():
+        state, found = self.inner.state[parameter], {}
+        for key, value in sorted(state.items()):
             if isinstance(value, (int, float)):  # some optimizers count their steps so
-                state[key] = torch.tensor(float(value), dtype=torch.float32)
+                found[key] = torch.tensor(float(value), dtype=torch.float32, device="cpu")
+            elif isinstance(value, Tensor) and is_plain(local_part(value)):
+                found[key] = state[key] = value.to_dense() if value.is_sparse else value
             elif isinstance(value, Tensor):
-                state[key] = value.to_dense() if value.is_sparse else value
+                self._keep_local(f"{key} of {name} is quantized", not is_sharded(value))
+                found.update({} if is_sharded(value) else inner_tensors(key, value))
             elif value is not None:
-                raise self._cannot_average(f"keeps a {type(value).__name__} as", name, key)
-        return {key: state[key] for key in sorted(state) if state[key] is not None}
+                self._keep_local(f"{key} of {name} is a {type(value).__name__}", False)
+        return found
 
     def _create_state(self, new: dict[Tensor, str]) -> None:
         """Steps along zero gradients without weight decay, which moves nothing."""
@@ -197,6 +222,8 @@ class WrappedOptimizer:
             raise Error("invalid_argument", f"{name_of(self.inner)} cannot step {first} or "
                                             f"one of the parameters after it ({error}): use "
                                             "another optimizer, or float32 weights.") from error
+        except Exception as error:  # a schedule-free optimizer steps only after train()
+            self._keep_local(f"it cannot be created before the first step ({error})", False)
         finally:
             for parameter, gradient in gradients.items():
                 parameter.grad = gradient
@@ -204,19 +231,23 @@ class WrappedOptimizer:
                 group.clear()
                 group.update(before)
         for parameter, name in new.items():
-            for key, tensor in self._state_of(parameter, name).items():
-                if key == "step":
-                    tensor.zero_()
-                elif as_real(tensor).any():
-                    for one in new:
-                        self.inner.state.pop(one, None)
-                    raise self._cannot_average("starts with non-zero", name, key)
+            self._check_new_state(parameter, name)
 
-    def _cannot_average(self, what: str, name: str, key: str) -> Error:
-        return Error("invalid_argument", f"{name_of(self.inner)} {what} optimizer state "
-                                         f"({key} of {name}), which peers cannot average: use an "
-                                         "optimizer such as SGD, Adam or AdamW, or pass "
-                                         "average_moments=False.")
+    def _check_new_state(self, parameter: Tensor, name: str) -> None:
+        state = self.inner.state[parameter]
+        for key, tensor in self._state_of(parameter, name).items():
+            if key == "step":
+                state[key] *= 0
+            elif as_real(gathered(tensor)).float().any():
+                # Saved weights would be outdated for a peer whose run has gone on.
+                is_weight = tensor.numel() == parameter.numel() and torch.equal(
+                    gathered(tensor).flatten().cpu().to(parameter.dtype),
+                    gathered(parameter).flatten().cpu())
+                self._keep_local(f"{key} of {name} does not start at zero", not is_weight)
+
+    def _keep_local(self, reason: str, is_storable: bool) -> None:
+        self.why_local = self.why_local or reason
+        self._is_storable &= is_storable
 
 
 def needing_sparse_gradients(optimizer: Optimizer) -> set[Tensor]:

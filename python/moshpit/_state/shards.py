@@ -19,16 +19,33 @@ def local_part(tensor: Any) -> Tensor:
 
 
 def gathered(tensor: Any) -> Tensor:
-    """Returns the whole tensor. All ranks must call this together."""
-    whole: Tensor = tensor.detach().full_tensor() if is_sharded(tensor) else tensor
+    """Returns the whole tensor, on the device of its mesh. All ranks must call this together.
+
+    With CPUOffloadPolicy the shards are CPU tensors, which NCCL cannot send. from_local() moves
+    them to the mesh's device.
+    """
+    whole: Tensor = tensor
+    if is_sharded(tensor):
+        whole = type(tensor).from_local(local_part(tensor), tensor.device_mesh, tensor.placements,
+                                        shape=tensor.shape, stride=tensor.stride()).full_tensor()
     return whole
 
 
-def sharded_like(tensor: Any, whole: Tensor) -> Tensor:
-    """Cuts `whole`, which every rank has, as `tensor` is cut."""
+def norm_of_shards(tensor: Any, norm: Tensor) -> Tensor:
+    """Combines each rank's norm of values that are sharded as `tensor` is."""
+    if not is_sharded(tensor):
+        return norm
+    partial = sys.modules["torch.distributed.tensor"].Partial()
+    placements = [one if one.is_replicate() else partial for one in tensor.placements]
+    squares = type(tensor).from_local(norm.square(), tensor.device_mesh, placements)
+    whole: Tensor = squares.full_tensor().sqrt()
+    return whole
+
+
+def shard_like(tensor: Any, whole: Tensor) -> Tensor:
+    """Cuts `whole`, which every rank has, as `tensor` is cut, and returns this rank's part."""
     if not is_sharded(tensor):
         return whole
     distribute = sys.modules["torch.distributed.tensor"].distribute_tensor
-    shards: Tensor = distribute(whole.to(tensor.dtype), tensor.device_mesh, tensor.placements,
-                                src_data_rank=None)
-    return shards
+    return local_part(distribute(whole.to(tensor.dtype), tensor.device_mesh, tensor.placements,
+                                 src_data_rank=None))

@@ -5,7 +5,7 @@ import functools
 import mmap
 import struct
 from collections.abc import Iterable, Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import torch
 from torch import Tensor
@@ -13,7 +13,7 @@ from torch.nn import Module, UninitializedBuffer, UninitializedParameter
 
 from moshpit import Error
 from moshpit._state.layout import Entry
-from moshpit._state.shards import sharded_like
+from moshpit._state.shards import local_part, shard_like
 
 # torch.compile and activation checkpointing add these, and need not be used on every peer.
 _WRAPPERS = ("_orig_mod", "_checkpoint_wrapped_module")
@@ -88,7 +88,7 @@ def assign(tensor: Tensor, values: Tensor) -> None:
     """Overwrites a tensor with values of the shape of as_real(tensor)."""
     if tensor.is_complex():
         values = torch.complex(values[..., 0], values[..., 1])
-    values = sharded_like(tensor, values)
+    tensor, values = local_part(tensor), shard_like(tensor, values)
     is_expanded = any(step == 0 and size > 1 for step, size in zip(tensor.stride(), tensor.shape))
     if is_expanded:
         tensor.data = values.to(tensor.device, tensor.dtype, copy=True)
@@ -97,16 +97,6 @@ def assign(tensor: Tensor, values: Tensor) -> None:
             tensor.copy_(values)
     else:
         tensor.copy_(values)
-
-
-def dithered_to_bfloat16(values: Tensor) -> Tensor:
-    """Rounds float32 values up or down without bias, so that small averages are not lost.
-
-    The choice is a hash of each value, so all peers and ranks round equal values alike.
-    """
-    bits = values.view(torch.int32)
-    dither = (bits * 0x2C1B3C6D >> 16) & 0xFFFF
-    return ((bits + dither) & -0x10000).view(torch.float32)
 
 
 def bytes_of(tensor: Tensor) -> Tensor:
@@ -150,12 +140,26 @@ def is_on_host(tensor: Tensor) -> bool:
     return tensor.device.type == "cpu"
 
 
+def is_plain(tensor: Tensor) -> bool:
+    """Returns False for a subclass that keeps its values in other tensors, such as a DTensor."""
+    return not hasattr(tensor, "__tensor_flatten__")
+
+
+def inner_tensors(name: str, tensor: Any) -> dict[str, Tensor]:
+    """Returns the codes and scales of a quantized subclass, or else the tensor itself."""
+    if is_plain(local_part(tensor)):
+        return {name: tensor}
+    return {path: one for key in tensor.__tensor_flatten__()[0]
+            if isinstance(getattr(tensor, key), Tensor)
+            for path, one in inner_tensors(f"{name}.{key}", getattr(tensor, key)).items()}
+
+
 def locations_of(tensors: Iterable[Tensor]) -> bytes:
     """Packs each address and length, if C++ can use all the tensors in place. Otherwise empty."""
     places = []
     for one in tensors:
-        is_plain = type(one) is torch.nn.Parameter and one.dtype == torch.float32
-        if not (is_plain and is_on_host(one) and one.is_contiguous()):
+        is_usual = type(one) is torch.nn.Parameter and one.dtype == torch.float32
+        if not (is_usual and is_on_host(one) and one.is_contiguous()):
             return b""
         places.append((one.data_ptr(), one.numel()))
     ordered = sorted(places)

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 import torch
 from torch import Tensor
 
-from moshpit._state.shards import gathered, is_sharded, local_part
+from moshpit._state.shards import local_part, norm_of_shards
 from moshpit._state.tensors import as_real
 
 _EPSILON = 1e-6  # as in torch.nn.utils.clip_grad_norm_()
@@ -19,8 +19,8 @@ class Gradients:
         for parameter in parameters:
             if parameter.grad is not None and parameter.requires_grad:
                 values = _values_of(parameter)
-                mesh = getattr(values, "device_mesh", None)
-                alike.setdefault((values.device, values.dtype, mesh), []).append(values)
+                cut = getattr(values, "device_mesh", None), getattr(values, "placements", None)
+                alike.setdefault((values.device, values.dtype, cut), []).append(values)
         self._groups = list(alike.values())
         norms = [_norm_of(group) for group in self._groups] or [torch.zeros((), device="cpu")]
         self.norm = norms[0] if len(norms) == 1 else torch.linalg.vector_norm(
@@ -61,8 +61,9 @@ def _values_of(parameter: Tensor) -> Tensor:
 
 
 def _norm_of(group: list[Tensor]) -> Tensor:
-    if group[0].dtype == torch.float16 and not is_sharded(group[0]):  # its squares overflow
-        norms = [torch.linalg.vector_norm(one, dtype=torch.float32) for one in group]
+    parts = [local_part(one) for one in group]
+    if group[0].dtype == torch.float16:  # its squares overflow
+        norms = [torch.linalg.vector_norm(one, dtype=torch.float32) for one in parts]
     else:
-        norms = list(torch._foreach_norm(group))
-    return gathered(torch.linalg.vector_norm(torch.stack(norms))).float()
+        norms = list(torch._foreach_norm(parts))
+    return norm_of_shards(group[0], torch.linalg.vector_norm(torch.stack(norms)).float())

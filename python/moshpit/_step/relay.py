@@ -18,6 +18,7 @@ class Relay:
         self._ranks = ranks
         self._current_step = current_step
         self._leave = leave
+        self._has_failed = False
 
     def __getattr__(self, name: str) -> Any:
         """The arrays and attributes, which only rank 0 needs."""
@@ -47,6 +48,25 @@ class Relay:
     def copy_unshared_moments(self, to_optimizer: bool) -> None:
         self._call("copy_unshared_moments", to_optimizer)
 
+    def _hold(self, is_held: bool) -> None:
+        if not self._has_failed:  # the other ranks may be stuck in a collective
+            self._call("_hold", is_held)
+
+    def _prefetch(self, part: str, begin: int, end: int) -> None:
+        self._call("_prefetch", part, begin, end)
+
+    def _blend(self, begin: int, end: int, kept: float) -> None:
+        self._call("_blend", begin, end, kept)
+
+    def _defer_batch(self, samples: float) -> Any:
+        return self._compute("_defer_batch", samples)
+
+    def _settle_batches(self) -> Any:
+        return self._call("_settle_batches")
+
+    def _end_training(self) -> None:
+        self._call("_end_training")
+
     def _locate_parameters(self) -> Any:
         return self._call("locate_parameters")
 
@@ -70,5 +90,6 @@ class Relay:
             return getattr(self._model, method)(*arguments)
         except BaseException:
             # The Trainer carries on to the end of its call, and would send half-gathered values.
+            self._has_failed = True
             self._leave()
             raise

@@ -49,14 +49,18 @@ class _Stepper:
     """Takes a scheduler over, so that calls of its step() in the training loop do nothing."""
 
     def __init__(self, scheduler: Any, every: int, times: int, schedule: Schedule) -> None:
-        if isinstance(scheduler, ReduceLROnPlateau):
+        if isinstance(scheduler, ReduceLROnPlateau) or is_a(scheduler, "PlateauLRScheduler"):
             raise Error("invalid_argument", "ReduceLROnPlateau depends on each machine's own loss, "
                                             "so peers would use different learning rates: use a "
                                             "schedule by steps, such as CosineAnnealingLR.")
-        if not all(hasattr(scheduler, name) for name in ("optimizer", "get_last_lr", "step")):
+        self._is_of_timm = hasattr(scheduler, "step_update") and hasattr(scheduler, "t_in_epochs")
+        if not (self._is_of_timm or all(hasattr(scheduler, name)
+                                        for name in ("optimizer", "get_last_lr", "step"))):
             raise Error("invalid_argument", "`scheduler` must be a scheduler of "
-                                            "torch.optim.lr_scheduler, or a function that creates "
-                                            "one: lambda inner: CosineAnnealingLR(inner, steps).")
+                                            "torch.optim.lr_scheduler or timm, or a function that "
+                                            "creates one: lambda inner: CosineAnnealingLR(inner, "
+                                            "steps). Drive any other schedule from your loop, by "
+                                            "optimizer.steps_done.")
         self.scheduler = scheduler
         self._every, self._times = every, times
         self._schedule = schedule
@@ -64,10 +68,10 @@ class _Stepper:
         self._called_at: Optional[int] = None
         self.at = max(getattr(scheduler, "last_epoch", 0), 0)
         self._has_stepped = False
-        self._step = type(scheduler).step
-        schedule.patches.override(
-            scheduler, step=lambda *each, **named: self._called(*each, **named),
-            load_state_dict=lambda *_: None)
+        method = "step_update" if self._is_of_timm and not scheduler.t_in_epochs else "step"
+        self._step = getattr(type(scheduler), method)
+        schedule.patches.override(scheduler, load_state_dict=lambda *_: None,
+                                  **{method: lambda *each, **named: self._called(*each, **named)})
 
     def due_at(self, step: int) -> int:
         return int(step * self._schedule.pace) // self._every * self._times
@@ -75,6 +79,9 @@ class _Stepper:
     def advance_to(self, step: int) -> None:
         """Makes every step on the way, because many schedulers build on their previous value."""
         step = self.due_at(step)
+        if self.at < step and self._is_of_timm:
+            self._step(self.scheduler, step)
+            self.at = step
         if self.at < step and not self._has_stepped:
             with warnings.catch_warnings():  # a late peer's optimizer has not stepped yet
                 warnings.filterwarnings("ignore", ".*`optimizer.step\\(\\)`")

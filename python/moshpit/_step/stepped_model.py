@@ -10,18 +10,18 @@ from torch.nn import Module
 from torch.optim import Optimizer
 
 from moshpit import Error
-from moshpit._base import log
 from moshpit._base.arguments import positive_number
+from moshpit._base.log import logger
 from moshpit._state.frozen import sample_of
-from moshpit._state.gradients import fetch_gradient
-from moshpit._state.layout import OPTIMIZER, Entry
+from moshpit._state.layout import Entry
 from moshpit._state.optimizer_list import members_of
 from moshpit._state.optimizer_state import is_a
 from moshpit._state.shards import gathered, is_sharded
-from moshpit._state.tensors import Vector, as_real, assign, is_on_host, locations_of
+from moshpit._state.tensors import Vector, locations_of
 from moshpit._step.clipping import Gradients
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
+from moshpit._step.turns import Turns
 from moshpit._step.warm_up import WarmUp
 from moshpit.torch_model import TorchModel
 
@@ -38,7 +38,6 @@ class SteppedModel(TorchModel):
     def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions) -> None:
         super().__init__(module, optimizer, options.average_moments,
                          also_average=options.also_average)
-        self.zeroed_batches = 0
         self.loop_state = options.loop_state
         self.warm_up = WarmUp(optimizer)
         self.is_whole = True  # each rank holds all values
@@ -49,22 +48,28 @@ class SteppedModel(TorchModel):
         # Walking the module is too slow for every step. Each fetch and store does it.
         self._trained: dict[str, Tensor] = {}
         self._checked: Optional[Gradients] = None  # for the step that follows the check
-        self._zeroed: Optional[Tensor] = None  # batches since the last look; on the device
+        self.turns = Turns(optimizer, self._weight_copies, self._max_grad_norm)
+        self.devices = {one.device for one in self._wrapped.parameters()}
+
+    def tell_of_local_state(self) -> None:
+        if self._wrapped.why_local:
+            logger.info("The optimizer state stays on this machine%s, because %s.",
+                        "" if self._moments else " and starts anew after a restart",
+                        self._wrapped.why_local)
 
     def own_gradients(self) -> Gradients:
         self._trained = self._trained or self._parameters()
-        return Gradients(self._wrapped.parameters())
+        return self.turns.gradients_left()
 
     def gradients_are_finite(self) -> bool:
-        """The CPU does not wait for a GPU's answer: there, bad gradients become zero instead."""
         gradients = self.own_gradients()
-        if not is_on_host(gradients.norm):
-            self._zeroed = gradients.zero_unless_finite() + (
-                0 if self._zeroed is None else self._zeroed)
-        elif not math.isfinite(gradients.norm):
-            return False
-        self._checked = gradients
-        return True
+        self._checked = gradients if math.isfinite(gradients.norm) else None
+        return self._checked is not None
+
+    def _defer_batch(self, samples: float) -> bool:
+        gradients = self.own_gradients()
+        self._checked = None if self._mode == "collective" else gradients
+        return self._defer(gradients, samples, self._trained)
 
     def step_after(self, earlier_steps: int) -> None:
         """Makes the optimizer step. In collective mode the gradients are the mean of all peers."""
@@ -78,42 +83,34 @@ class SteppedModel(TorchModel):
 
     def moments(self) -> list[Entry]:
         """Returns the optimizer state in the order of a checkpoint's section "optimizer"."""
-        return sorted((one for one in self._entries if one.kind == OPTIMIZER),
-                      key=lambda one: one.name)
+        return sorted(self._moments, key=lambda one: one.name)
 
     def unshared_moments(self) -> Vector:
-        """Those that the Trainer does not know of: Adam's, in moshpit-sgd mode with fragments."""
+        """Those that the Trainer does not know of, such as 8-bit state."""
         if "unshared" not in self._vectors:
             self._vectors["unshared"] = Vector([] if self._average_moments else self.moments())
         return self._vectors["unshared"]
 
     @torch.no_grad()
     def copy_unshared_moments(self, to_optimizer: bool) -> None:
-        views = self.unshared_moments().views
-        state = self._wrapped.state(self._parameters())
-        for name, view in views.items():
-            if to_optimizer:
-                assign(state[name], self._values_to_store(view))
-            else:
-                self._fetch_tensor("optimizer_state", state[name], view)
+        vector, state = self.unshared_moments(), self._wrapped.state(self._parameters())
+        if to_optimizer:
+            self._store_state(vector, state, range(vector.array.size))
+        else:
+            for name in vector.views.keys() - state.keys():
+                vector.views[name].zero_()
+            self._parts.read_state(vector, state, range(vector.array.size))
+            self._bus.wait()
 
     def locate_parameters(self) -> bytes:
         """For TrainedModel::parameters_in_place. It saves auto mode two copies."""
-        if self._spans_ranks:
+        if self._spans_ranks or self._is_on_device:
             return b""
         self._trained = self._parameters()
         locations = locations_of(self._trained[name] for name in self._vectors["parameters"].views)
         if locations:
             self._look_for_unsent_changes()
-        return locations
-
-    def fetch(self, part: str) -> None:
-        super().fetch(part)
-        zeroed, self._zeroed = self._zeroed, None
-        if zeroed is not None and (count := int(zeroed)):
-            self.zeroed_batches += count
-            log.warn(f"{count} batches had NaN or infinite gradients, which were set to "
-                     "zero. If most batches do, training has diverged: lower the learning rate.")
+        return b"" if self._weight_copies.must_see_writes() else locations
 
 
 class RankedModel(SteppedModel):
@@ -131,6 +128,8 @@ class RankedModel(SteppedModel):
         self._sharded = [one for one in module.modules() if is_a(one, "FSDPModule")]
         self._reshard()
         super().__init__(module, optimizer, options)
+        self._copier.holds_values, self._copier.share = ranks.index == 0, ranks.share
+        self._parts.moves_state = False
         self.is_whole = not any(map(is_sharded, module.parameters()))
         frozen = self._frozen_parameters()
         if any(is_sharded(frozen[name]) for name in self._also_averaged):
@@ -152,21 +151,6 @@ class RankedModel(SteppedModel):
         if part in ("statistics", "attachments", "own_memory"):
             self._ranks.share(torch.from_numpy(getattr(self, part)))
         super().store(part)
-
-    def _fetch_tensor(self, part: str, tensor: Tensor, view: Tensor) -> None:
-        whole = gathered(tensor)
-        if self._ranks.index == 0:
-            view.copy_(as_real(whole))
-
-    def _fetch_gradient(self, gradient: Optional[Tensor], view: Tensor) -> None:
-        whole = None if gradient is None else gathered(gradient)
-        if self._ranks.index == 0:
-            fetch_gradient(whole, view)
-
-    def _values_to_store(self, view: Tensor) -> Tensor:
-        values = view if self._ranks.index == 0 else torch.empty_like(view)
-        self._ranks.share(values)
-        return values
 
     def _frozen_values(self) -> dict[str, Tensor]:
         return self._frozen_samples

@@ -2,7 +2,6 @@
 
 import contextlib
 from collections.abc import Iterator
-from typing import Optional
 
 from torch.optim import SGD, Optimizer
 
@@ -16,17 +15,20 @@ class WarmUp:
 
     def __init__(self, optimizer: Optimizer) -> None:
         self._optimizer = optimizer
-        self._cold: Optional[list[Optimizer]] = None
+        self._cold: list[Optimizer] = []
+        self._states: list[object] = []
         self._steps = 0
 
-    def cancel(self) -> None:
-        self._cold = []
+    def begin(self) -> None:
+        """Call it when the run's state is loaded. It waits for a device that counts the steps."""
+        self._cold = [one for one in members_of(self._optimizer) if _is_cold(one)]
+        self._states = [one.state for one in self._cold]
 
     @contextlib.contextmanager
     def step_after(self, earlier_steps: int) -> Iterator[None]:
-        if self._cold is None:
-            is_late = earlier_steps >= 2 * _STEPS
-            self._cold = [one for one in members_of(self._optimizer) if is_late and _is_cold(one)]
+        if self._steps == 0:  # load_state_dict() replaces the state
+            self._cold = [one for one, state in zip(self._cold, self._states)
+                          if earlier_steps >= 2 * _STEPS and (one.state is state or _is_cold(one))]
         self._steps += 1
         rates = [(group, group["lr"]) for one in self._cold if self._steps < _STEPS
                  for group in one.param_groups if group.get("lr") is not None]

@@ -1,0 +1,75 @@
+"""Parts: the parameters and the optimizer state of a model as vectors, and their copying."""
+
+import functools
+from typing import Optional
+
+import torch
+from torch import Tensor
+
+from moshpit._state.copier import Copier, move_into
+from moshpit._state.pieces import Piece, in_range, rounded_without_bias
+from moshpit._state.tensors import Vector
+from moshpit._state.weight_copies import WeightCopies
+
+
+class Parts:
+    def __init__(self, copier: Copier, weight_copies: WeightCopies) -> None:
+        self._copier, self._weight_copies = copier, weight_copies
+        self.moves_state = not weight_copies.must_see_writes()  # into its vector, to save memory
+        self.sends_state = False  # then the optimizer's copies of the weights are averaged too
+        # None rounds 16-bit weights to the nearest, which all peers and exports do alike.
+        self.rounding_seed: Optional[int] = None
+        self.is_held = False
+        self._current: dict[Vector, range] = {}
+
+    def hold(self, is_held: bool) -> None:
+        """While the model is held, what has been read stays current until forget()."""
+        self.is_held = is_held
+        self.forget()
+
+    def forget(self) -> None:
+        self._current.clear()
+
+    def is_current(self, vector: Vector, values: range) -> bool:
+        known = self._current.get(vector, range(0))
+        return known.start <= values.start and values.stop <= known.stop
+
+    def read_parameters(self, vector: Vector, trained: dict[str, Tensor], values: range,
+                        keeps_rest: bool) -> None:
+        tensors = in_range(vector, trained, values)
+        if not keeps_rest:
+            vector.release_all_but(tensors)
+        self._copier.read(vector, tensors, values)
+        if self.is_held:
+            self._current[vector] = values
+
+    def read_state(self, vector: Vector, state: dict[str, Tensor], values: range) -> None:
+        if self.moves_state:
+            move_into(vector, in_range(vector, state, values))
+        self.read_parameters(vector, state, values, keeps_rest=False)
+
+    def write_parameters(self, vector: Vector, trained: dict[str, Tensor], values: range,
+                         kept: float = 0.0) -> None:
+        """Sets the parameters to `kept` times themselves plus the vector's values."""
+        tensors = in_range(vector, trained, values)
+        self._copier.write(vector, tensors, values, functools.partial(self._put, kept))
+        self._written(vector, tensors, range(0) if kept else values)
+
+    def write_state(self, vector: Vector, state: dict[str, Tensor],
+                    values: range) -> dict[str, Tensor]:
+        tensors = in_range(vector, state, values)
+        self._copier.write(vector, tensors, values)
+        self._written(vector, tensors, values)
+        return tensors
+
+    def _written(self, vector: Vector, tensors: dict[str, Tensor], values: range) -> None:
+        is_exact = all(one.dtype == torch.float32 for one in tensors.values())
+        self._current[vector] = values if self.is_held and is_exact else range(0)
+
+    def _put(self, kept: float, piece: Piece, values: Tensor) -> None:
+        if kept:
+            values = values + kept * piece.get().float()
+        self._weight_copies.follow(piece, values, moves_copies=not self.sends_state)
+        if self.rounding_seed is not None:
+            values = rounded_without_bias(values, piece.tensor.dtype, self.rounding_seed)
+        piece.set(values)

@@ -1,0 +1,77 @@
+"""Piece: the values that a tensor has in a range of a vector, whatever its layout or sharding."""
+
+import random
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import torch
+from torch import Tensor
+
+from moshpit._state.bus import FLAT_SIZE
+from moshpit._state.shards import gathered
+from moshpit._state.tensors import Vector, as_real, assign, is_plain
+
+_DROPPED_BITS = {torch.bfloat16: 16, torch.float16: 13}  # of a float32
+_SPREAD = 40503  # 2**16 over the golden ratio, so that neighbours get very different thresholds
+
+
+class Piece(NamedTuple):
+    """For a sharded tensor, all ranks call each method together."""
+
+    tensor: Tensor
+    begin: int
+    end: int
+
+    def get(self) -> Tensor:
+        """Returns flat real values on the tensor's device, possibly in the tensor's own memory."""
+        return self._all()[self.begin:self.end].to(self.tensor.device)
+
+    def set(self, values: Tensor) -> None:
+        if _has_flat_view(self.tensor):
+            self.get().copy_(values)
+            return
+        shape = (*self.tensor.shape, 2) if self.tensor.is_complex() else self.tensor.shape
+        if len(values) < torch.Size(shape).numel():
+            whole = self._all().clone()
+            whole[self.begin:self.end] = values
+            values = whole
+        assign(self.tensor, values.view(shape))
+
+    def _all(self) -> Tensor:
+        return as_real(gathered(self.tensor).detach()).reshape(-1)
+
+
+def start_of(tensor: Tensor, count: int) -> Piece:
+    return Piece(tensor, 0, min(count, tensor.numel()))
+
+
+def in_range(vector: Vector, tensors: dict[str, Tensor], values: range) -> dict[str, Tensor]:
+    views = vector.views
+    return {name: tensor for name, tensor in tensors.items() if name in views
+            and values.start - views[name].numel() < views[name].storage_offset() < values.stop}
+
+
+def pieces_of(tensor: Tensor, view: Tensor, values: range) -> Iterator[tuple[Piece, Tensor]]:
+    """Yields each piece with its place in the vector, of which `view` is the tensor's part."""
+    offset = int(view.storage_offset())
+    begin, end = max(values.start - offset, 0), min(values.stop - offset, view.numel())
+    size = FLAT_SIZE if _has_flat_view(tensor) else max(end - begin, 1)
+    for first in range(begin, end, size):
+        last = min(first + size, end)
+        yield Piece(tensor, first, last), view.view(-1)[first:last]
+
+
+def rounded_without_bias(values: Tensor, dtype: torch.dtype, seed: int) -> Tensor:
+    """Rounds flat float32 values up or down at random, so that small averages are not lost."""
+    if dtype not in _DROPPED_BITS:
+        return values
+    bits = torch.arange(len(values), dtype=torch.int32, device=values.device)
+    mask = bits.new_full((), 2**_DROPPED_BITS[dtype] - 1)
+    bits.mul_(_SPREAD).add_(random.Random(seed).getrandbits(16)).bitwise_and_(mask)
+    bits.add_(values.view(torch.int32)).bitwise_and_(~mask)
+    return torch.where(values.isnan(), values, bits.view(torch.float32))
+
+
+def _has_flat_view(tensor: Tensor) -> bool:
+    is_special = tensor.is_inference() or tensor.is_conj()
+    return is_plain(tensor) and tensor.is_contiguous() and not is_special
