@@ -41,6 +41,8 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
+    case Protocol::punch:
+    case Protocol::sighting:
       break;
   }
   return Unreadable{};
@@ -75,6 +77,8 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
+    case Protocol::punch:
+    case Protocol::sighting:
       break;
   }
   return Unreadable{};
@@ -101,6 +105,8 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
+    case Protocol::punch:
+    case Protocol::sighting:
       break;
   }
   return Unreadable{};
