@@ -160,6 +160,7 @@ class PremadeInvite(OptimizerRuns):
 
     def test_a_partition_and_its_healing_are_logged_once(self):
         peer = mock.Mock(**{"has_left.return_value": False, "members.return_value": []})
+        peer.snapshot().helper_trouble = ""
         with mock.patch("threading.Thread"):
             monitor = Monitor(peer)
         monitor.waits_since = None
