@@ -6,6 +6,7 @@ import os
 import signal
 import time
 import unittest
+from unittest import mock
 
 import torch
 from optimizer_runs import BATCH, TIMEOUT, OptimizerRuns, batch_of, forking, small_model, step
@@ -81,6 +82,14 @@ class OneMachine(OptimizerRuns):
         for stream in streams:
             drawn(lambda _, data=stream: DataLoader(data, BATCH), [1], run=folder)
         self.assertEqual((streams[1].at, streams[1].reads), (2 * BATCH, BATCH))
+
+    def test_a_stream_whose_state_is_slow_to_save_goes_on_in_a_later_epoch(self):
+        def loader_of(_):
+            return DataLoader(StatefulStream(), BATCH)
+
+        with mock.patch("moshpit._data.reader._TIME_PER_SNAPSHOT", 1e12):
+            self.assertEqual(drawn(loader_of, [12, 1, None], run=self.folder()),
+                             drawn(loader_of, [None]))
 
     def test_a_position_fits_the_batch_size_and_the_data(self):
         for loader, first in ((DataLoader(Stream(), 2), 18), (DataLoader(Stream(3), BATCH), 0)):

@@ -175,7 +175,8 @@ class Reader:
 
     def _with_snapshot(self, at: Position) -> Position:
         began = time.monotonic()
-        if self._stateful is None or began < self._next_snapshot:
+        # Each epoch needs one, because a stream with a state cannot be read again from its start.
+        if self._stateful is None or (at.snapshot and began < self._next_snapshot):
             return at
         try:
             snapshot = extra_state.encode({"loader": self._stateful.state_dict()})
