@@ -35,6 +35,30 @@ std::optional<double> slow_line(const Network& network) {
   return limit > 0 && limit < Goodput::at_first ? std::optional(limit) : std::nullopt;
 }
 
+std::uint64_t bytes_in_flight(Network& network, const Group& group) {
+  double bytes = 0;
+  for (const Contact& member : group.members) {
+    bytes += static_cast<double>(network.on_its_way(member.id).value_or(0));
+  }
+  return static_cast<std::uint64_t>(bytes * network.bulk_weight());
+}
+
+// Beside relayed members, an open port begins with all slices. Its round can then end before its
+// results have left, and the contributions can come too fast to be timed.
+Task<> measure_open_port(Network& network, MeasuredBandwidth& bandwidth, Group group, PeakRate up,
+                         PeakRate down) {
+  constexpr Duration between_looks = std::chrono::milliseconds(100);
+  const std::uint64_t backlog = bytes_in_flight(network, group);
+  up.restart(0, network.loop().now());
+  for (std::uint64_t left = backlog; left > 0 && up.bytes_per_second() == 0;) {
+    co_await network.loop().sleep_for(between_looks);
+    const std::uint64_t before = std::exchange(left, bytes_in_flight(network, group));
+    if (left >= before || left == 0) break;  // other traffic, or the link has been idle
+    up.moved(backlog - left, network.loop().now());
+  }
+  bandwidth.learn(up, down.bytes_per_second() > 0 ? down : up);
+}
+
 }  // namespace
 
 // Makes a round hear its frames, for as long as the coroutine lives that runs it.
@@ -129,7 +153,13 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   // Deadlines follow what a peer says of its line: one that never owns anything, or came to no end,
   // takes what it has seen as it is.
   const bool compares = may_own && round->reducer().finished();
-  bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
+  if (const auto rate = traffic.rate_through_helpers()) {
+    bandwidth_.learn_relayed(*rate, traffic.up());
+  } else if (part > 1 && has_relayed_beside_open_port(group)) {
+    tasks_.spawn(measure_open_port(network_, bandwidth_, group, traffic.up(), traffic.down()));
+  } else {
+    bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
+  }
   if (round->reducer().finished()) go_on_answering(std::move(round));
   co_return report;
 }
