@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstring>
 #include <gtest/gtest.h>
 #include <string>
 #include <vector>
@@ -169,7 +170,7 @@ TEST_F(ThroughAHelper, ItFindsNoTensorAndAFlippedByteIsDetected) {
   relay->meddle = [&](Bytes& packet) { append(carried, packet); };
   send();
   EXPECT_GT(carried.size(), bytes.size());
-  EXPECT_TRUE(std::ranges::search(carried, bytes.first(8)).empty());
+  EXPECT_EQ(memmem(carried.data(), carried.size(), bytes.data(), 8), nullptr);
   EXPECT_LT(one.network.counters().bytes_sent, bytes.size() * 11 / 10) << "they count once";
   EXPECT_FALSE(latest->tunnels.has_seen_damage());
   relay->meddle = [](Bytes& packet) {

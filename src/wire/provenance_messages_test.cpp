@@ -9,7 +9,7 @@ namespace moshpit {
 namespace {
 
 Provenance full_provenance() {
-  Provenance provenance{true, 1e9, 512, Sketch{1, -2, 3, -4, 5, -6, 7, -8}};
+  Provenance provenance{true, 1e9, 512, Sketch{1, -2, 3, -4, 5, -6, 7, -8}, {}, 0, {}};
   provenance.gauges = {Gauge{{1, 2}, {3, 4}}, Gauge{{5, 6}, {7, 8}}, Gauge{{9, 10}, {11, 12}}};
   provenance.optimizer_settings = "lr=0.1";
   provenance.weight = 33;
