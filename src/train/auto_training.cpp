@@ -68,8 +68,10 @@ void AutoTraining::settle_batches() {
 }
 
 std::optional<std::size_t> AutoTraining::exchange(Time now) {
-  if (fragments_due(now).any()) settle_batches();
-  const FragmentSet due = fragments_due(now);
+  const FragmentSet due = fragments_due(now);  // once, because a step may begin during the wait
+  for (std::uint32_t i = 0; i < plan_.fragments; ++i) {
+    if (due[i] && !shadow_.is_held(i) && !shadow_.replaces_model()) settle_batches();
+  }
   const bool has_worked = shadow_.exchange(due);
   if (is_last(training_.position())) hurry();  // to tell the others
   return has_worked ? std::optional(due.count()) : std::nullopt;

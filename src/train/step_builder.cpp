@@ -100,7 +100,11 @@ Magnitude StepBuilder::update_of_model(StepUnderWay& step) {
   return whole;
 }
 
+// A device is read in one go, because each fragment would cost a wait.
 void StepBuilder::measure_first_updates() {
+  const auto is_measured = [](const Fragment& one) { return one.update.has_value(); };
+  if (std::ranges::all_of(state_.fragments(), is_measured)) return;
+  if (const auto& device = state_.model().device) device->prefetch(state_.model().parameters);
   for (Fragment& other : state_.fragments()) {
     if (other.update) continue;
     other.model.fetch(other.model.parameters);
