@@ -26,6 +26,7 @@ from moshpit._state.names import survey_names
 from moshpit._state.optimizer_list import OneOrMore, as_one, members_of, name_of, stepped_by
 from moshpit._state.optimizer_state import WrappedOptimizer, needing_sparse_gradients
 from moshpit._state.parts import Parts
+from moshpit._state.pieces import whole_tensors
 from moshpit._state.tensors import (
     Vector,
     check_trainable,
@@ -230,11 +231,11 @@ class TorchModel(TrainedModel):
             self._store_state(self._vectors[part], self._state(), self._range_of(part))
 
     def fetch_range(self, part: str, begin: int, end: int) -> None:
-        """Like fetch(), for this range of the array."""
+        """Like fetch(), for the tensors that have values in this range of the array."""
         self._copy_range(self.fetch, part, range(begin, end))
 
     def store_range(self, part: str, begin: int, end: int) -> None:
-        """Like store(), for the range that fetch_range() has just copied."""
+        """Like store(), for the tensors that fetch_range() has just copied."""
         self._copy_range(self.store, part, range(begin, end))
         if not self._keeps_copy():
             return_freed_memory()  # of the fragment's previous values
@@ -245,11 +246,16 @@ class TorchModel(TrainedModel):
         return self._wrapped.scales_in_step() or are_finite(trained.values())
 
     def _copy_range(self, method: Callable[[str], None], part: str, values: range) -> None:
-        self._range = values
+        self._range = self._range_to_copy(part, values)
         try:
             method(part)
         finally:
             self._range = None
+
+    def _range_to_copy(self, part: str, asked: range) -> range:
+        """On a device, the Trainer moves exactly what it sends."""
+        is_exact = self._parts.is_held or part not in self._vectors
+        return asked if is_exact else whole_tensors(self._vectors[part], asked)
 
     def _range_of(self, part: str) -> range:
         return range(self._vectors[part].array.size) if self._range is None else self._range

@@ -15,6 +15,7 @@ import moshpit
 import torch
 from devices import DEVICE, counts_traffic, fake
 from moshpit._state import bus, pieces
+from moshpit._step.device_batches import DeviceBatches
 from optimizer_runs import BATCH, OptimizerRuns, batch_of, small_model, step, weights
 from peer_threads import PLANS, join, train_together
 from torch import nn
@@ -57,7 +58,7 @@ class Traffic(OptimizerRuns):
 
     def test_only_averages_wait_and_they_move_what_is_sent(self):
         for mode, fragments, size in (("moshpit-sgd", 1, 24), ("moshpit-sgd", 2, 8),
-                                      ("outer", 1, 8), ("outer", 2, 8)):
+                                      ("outer", 1, 8), ("outer", 2, 8), ("outer", 8, 8)):
             with self.subTest(mode=mode, fragments=fragments):
                 counts = self.count(16, mode=mode, period=8, fragments=fragments, overlap=0)
                 for done, one in enumerate(counts, 1):
@@ -91,8 +92,13 @@ class Traffic(OptimizerRuns):
             if not counts["waits"]:
                 total.update(counts)
 
+        def take_slowly(batches, take=DeviceBatches.take_tally):
+            time.sleep(0.01)  # averages begin and end meanwhile
+            return take(batches)
+
         total = collections.Counter()
-        train_together(pairs, iterate, 150)
+        with mock.patch.object(DeviceBatches, "take_tally", take_slowly):
+            train_together(pairs, iterate, 150)
         self.assertGreater(total["bytes_to_device"], 0)
 
 
@@ -102,6 +108,7 @@ class Copies(OptimizerRuns):
             model = nn.ParameterList([torch.randn(5, 3).t(), torch.randn(19).bfloat16(),
                                       torch.randn(()), torch.randn(0), torch.randn(2, 6)])
             trained = moshpit.TorchModel(model.to(DEVICE), SGD(model.parameters()))
+            trained._hold(True)  # as a Trainer does
             expected = weights(model).cpu()
             with mock.patch.object(pieces, "FLAT_SIZE", 7), mock.patch.multiple(
                     bus, FLAT_SIZE=7, _MOST_IN_FLIGHT=50, _recorded_event=events):
@@ -112,6 +119,15 @@ class Copies(OptimizerRuns):
             trained.parameters[:] = math.nan
             expected[4:40] *= 2
             self.assert_close(weights(model), expected, 0)
+
+    def test_a_script_that_asks_for_a_range_gets_whole_tensors(self):
+        model = nn.ParameterList(torch.ones(3) for _ in range(4)).to(DEVICE)
+        trained = moshpit.TorchModel(model, SGD(model.parameters()))
+        trained.parameters[:] = 0
+        trained.fetch_range("parameters", 4, 7)
+        trained.parameters[:] *= 2
+        trained.store_range("parameters", 4, 7)
+        self.assertEqual(weights(model).tolist(), [1] * 3 + [2] * 6 + [1] * 3)
 
     def test_a_large_buffer_that_begins_to_change_is_saved(self):
         folder, model = self.folder(), small_model()

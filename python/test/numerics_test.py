@@ -107,6 +107,18 @@ class SharedMemory(OptimizerRuns):
         self.assert_close(weights(self.train(folder, range(6, 12))), weights(whole))
         self.assert_close(moshpit.load_state_dict(folder)["1.weight"], whole[1].weight)
 
+    def test_a_stored_run_with_a_transposed_tie_resumes_without_fragments(self):
+        for mode in ("moshpit-sgd", "outer"):
+            options = {"run": self.folder(), "mode": mode, "period": 4}
+            (model, inner), resumed = tied(torch.t), tied(torch.t)
+            with mock.patch.object(Aliases, "refuse_overlap"), \
+                    join(model, inner, fragments=2, **options) as optimizer:
+                for done in range(5):
+                    step(model, optimizer, batch_of(done))
+            with join(*resumed, fragments=1, **options) as optimizer:
+                self.assertEqual(optimizer.steps_done, 5)
+            self.assert_close(weights(resumed[0]), weights(model))
+
     def test_the_default_for_a_transposed_tie_has_no_fragments(self):
         with join(*tied(torch.t)) as optimizer:
             self.assertEqual(optimizer._membership.peer.plan.fragments, 1)

@@ -34,7 +34,7 @@ class Aliases(NamedTuple):
             raise Error("invalid_argument", f"{' and '.join(self.overlap)} share memory, which "
                                             "fragments would average twice: keep one Parameter and "
                                             "transpose or slice it in forward(), or pass "
-                                            "mode='moshpit-sgd' without fragments.")
+                                            "fragments=1 with mode='moshpit-sgd' or 'outer'.")
 
 
 def aliases_among(parameters: dict[str, Tensor]) -> Aliases:

@@ -51,6 +51,14 @@ def in_range(vector: Vector, tensors: dict[str, Tensor], values: range) -> dict[
             and values.start - views[name].numel() < views[name].storage_offset() < values.stop}
 
 
+def whole_tensors(vector: Vector, values: range) -> range:
+    """Widens the range to the tensors that have values in it."""
+    views = list(in_range(vector, vector.views, values).values())
+    if not views:
+        return values
+    return range(views[0].storage_offset(), views[-1].storage_offset() + views[-1].numel())
+
+
 def pieces_of(tensor: Tensor, view: Tensor, values: range) -> Iterator[tuple[Piece, Tensor]]:
     """Yields each piece with its place in the vector, of which `view` is the tensor's part."""
     offset = int(view.storage_offset())

@@ -71,6 +71,9 @@ class SteppedModel(TorchModel):
         self._checked = None if self._mode == "collective" else gradients
         return self._defer(gradients, samples, self._trained)
 
+    def _range_to_copy(self, part: str, asked: range) -> range:
+        return asked  # only the Trainer asks
+
     def step_after(self, earlier_steps: int) -> None:
         """Makes the optimizer step. In collective mode the gradients are the mean of all peers."""
         checked, self._checked = self._checked, None
