@@ -5,7 +5,6 @@
 #include <cmath>
 #include <fmt/format.h>
 #include <numeric>
-#include <ranges>
 
 namespace moshpit {
 namespace {
@@ -44,7 +43,8 @@ void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now)
   if (!began_) {
     begin(*head, now);
   } else if (donors_.empty()) {
-    *began_ += now - std::ranges::max(std::views::values(heard_));
+    *began_ +=
+        now - std::ranges::max_element(heard_, {}, &decltype(heard_)::value_type::second)->second;
   }
   donors_[peer] = head->step;
   heard_[peer] = now;
