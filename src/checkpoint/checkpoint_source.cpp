@@ -54,10 +54,11 @@ Checkpoint collected(const CheckpointSource& source) {
   return checkpoint;
 }
 
-CheckpointSource staged(const CheckpointSource& source) {
+CheckpointSource staged(CheckpointSource source) {
   CheckpointSource copy{source.head, {}, source.sizes};
   for (std::size_t i = 0; i < source.streams.size(); ++i) {
     copy.streams.push_back(stream_of_copy(SpillFile::copy(source.sizes[i], source.streams[i])));
+    source.streams[i] = {};  // it may hold values that averaging has replaced meanwhile
   }
   copy.has_failed = [failed = source.has_failed()] { return failed; };
   return copy;

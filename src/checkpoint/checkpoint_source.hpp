@@ -30,7 +30,7 @@ CheckpointSource source_of(const Checkpoint& checkpoint);
 Checkpoint collected(const CheckpointSource& source);
 // A copy that depends on nothing else, and that any thread may read. Large sections lie in
 // temporary files.
-CheckpointSource staged(const CheckpointSource& source);
+CheckpointSource staged(CheckpointSource source);
 
 // What one pass over the streams has found.
 struct CheckpointScan {

@@ -12,7 +12,7 @@ namespace {
 
 // For a smaller model a callback costs more than the copy, so one call serves several fragments.
 constexpr std::size_t copied_at_once = std::size_t{1} << 22;
-constexpr std::size_t most_spares = 4;
+constexpr std::size_t most_spares = 1;
 
 // Local steps beside an average have already corrected some of the peer's own noise, which the
 // average removes too. So they count less, the more the others weigh: half among four equal peers.

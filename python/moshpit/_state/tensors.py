@@ -65,6 +65,7 @@ class Vector:
         self.entries = list(entries)
         lengths = [entry.length for entry in self.entries]
         self.flat = torch.empty(sum(lengths), dtype=torch.float32, device="cpu")
+        release_pages(self.flat)  # malloc may hand out the resident pages of freed tensors
         self.array = self.flat.numpy()
         self.views = {
             entry.name: piece.view((*entry.shape, 2) if "complex" in entry.dtype else entry.shape)

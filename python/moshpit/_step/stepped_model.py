@@ -41,6 +41,7 @@ class SteppedModel(TorchModel):
         self.loop_state = options.loop_state
         self.warm_up = WarmUp(optimizer)
         self.is_whole = True  # each rank holds all values
+        self._is_in_place = False  # see locate_parameters()
         self._schedule = options.schedule
         self._max_grad_norm = options.max_grad_norm
         if self._max_grad_norm not in (None, math.inf):
@@ -113,7 +114,11 @@ class SteppedModel(TorchModel):
         locations = locations_of(self._trained[name] for name in self._vectors["parameters"].views)
         if locations:
             self._look_for_unsent_changes()
-        return b"" if self._weight_copies.must_see_writes() else locations
+        self._is_in_place = bool(locations) and not self._weight_copies.must_see_writes()
+        return locations if self._is_in_place else b""
+
+    def _keeps_copy(self) -> bool:
+        return super()._keeps_copy() and not self._is_in_place
 
 
 class RankedModel(SteppedModel):
