@@ -86,7 +86,7 @@ class Hosts:
 
     def add_hop(self, numbers):
         """Puts a router between the routers of these hosts, given by name, as the internet has."""
-        self.shell("net", """ip addr add 198.51.100.1/24 dev br0; cd /proc/sys/net/ipv4
+        self.shell("net", """ip addr replace 198.51.100.1/24 dev br0; cd /proc/sys/net/ipv4
             echo 1 > ip_forward; echo 0 > conf/all/send_redirects; echo 0 > conf/br0/send_redirects
             """)
         for name, own in numbers.items():
