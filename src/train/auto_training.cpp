@@ -316,6 +316,7 @@ Duration AutoTraining::wait_before_closing() const {
 }
 
 void AutoTraining::prepare_closing() {
+  const std::uint64_t last = last_position(plan_);
   for (std::uint32_t fragment = 0; fragment < plan_.fragments; ++fragment) {
     const std::uint64_t steps = shadow_.take_steps(fragment);
     // Without a weight, the residual would not be sent.
@@ -324,7 +325,7 @@ void AutoTraining::prepare_closing() {
   }
   local_steps_given_ = local_steps_;
   if (has_agreed_on_end()) training_.skip_to_last_step();
-  training_.reach(last_position(plan_));
+  training_.reach(last);
 }
 
 double AutoTraining::progress(const Run& run) const {
