@@ -171,11 +171,13 @@ std::optional<StepReport> InlineWork::wait_for_step() {
   auto outcome = std::exchange(under_way_, std::nullopt)->wait();
   waited_ = RealLoop::now() - began;
   clock().add(TimeUse::waiting, waited_);
-  Result<StepReport> report = StepReport();
-  clock().measure(TimeUse::copying, [&] { report = link_.settle(std::move(outcome)); });
+  std::optional<StepReport> report;
+  clock().measure(TimeUse::copying, [&] {
+    if (auto settled = link_.settle(std::move(outcome))) report = *std::move(settled);
+  });
   if (report) tell_work();
   if (!report || report->rounds.empty()) return std::nullopt;
-  return *std::move(report);
+  return report;
 }
 
 std::vector<StepReport> InlineWork::end_period() {
