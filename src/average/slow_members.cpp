@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "reduce/shares.hpp"
+#include "wire/relayed_members.hpp"
 
 namespace moshpit {
 namespace {

@@ -14,6 +14,7 @@
 #include "reduce/shares.hpp"
 #include "wire/chunk.hpp"
 #include "wire/reduce_messages.hpp"
+#include "wire/relayed_members.hpp"
 
 namespace moshpit {
 namespace {
@@ -57,6 +58,19 @@ Task<> measure_open_port(Network& network, MeasuredBandwidth& bandwidth, Group g
     up.moved(backlog - left, network.loop().now());
   }
   bandwidth.learn(up, down.bytes_per_second() > 0 ? down : up);
+}
+
+// False if the round measures this peer as one without relayed members would.
+bool learn_beside_relays(Network& network, TaskGroup& tasks, MeasuredBandwidth& bandwidth,
+                         const Group& group, const RoundTraffic& traffic) {
+  if (!has_relayed_beside_open_port(group)) return false;
+  if (const auto rate = traffic.rate_through_helpers()) {
+    bandwidth.learn_relayed(*rate, traffic.up());
+    return true;
+  }
+  if (shares_of(group)[group.self] * static_cast<double>(group.size()) <= 1) return false;
+  tasks.spawn(measure_open_port(network, bandwidth, group, traffic.up(), traffic.down()));
+  return true;
 }
 
 }  // namespace
@@ -153,13 +167,8 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   // Deadlines follow what a peer says of its line: one that never owns anything, or came to no end,
   // takes what it has seen as it is.
   const bool compares = may_own && round->reducer().finished();
-  if (const auto rate = traffic.rate_through_helpers()) {
-    bandwidth_.learn_relayed(*rate, traffic.up());
-  } else if (part > 1 && has_relayed_beside_open_port(group)) {
-    tasks_.spawn(measure_open_port(network_, bandwidth_, group, traffic.up(), traffic.down()));
-  } else {
-    bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
-  }
+  const bool is_mixed = learn_beside_relays(network_, tasks_, bandwidth_, group, traffic);
+  if (!is_mixed) bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
   if (round->reducer().finished()) go_on_answering(std::move(round));
   co_return report;
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "reduce/shares.hpp"
+#include "wire/relayed_members.hpp"
 
 namespace moshpit {
 namespace {

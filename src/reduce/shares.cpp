@@ -5,6 +5,7 @@
 
 #include "base/assert.hpp"
 #include "moshpit/bandwidth_limit.hpp"
+#include "wire/relayed_members.hpp"
 
 namespace moshpit {
 namespace {
@@ -43,6 +44,8 @@ double median_of(std::vector<double> lines) {
   return *middle;
 }
 
+// Beside an open port, a relayed member owns nothing until that port is measured. Then it gets a
+// slice, with which it measures its own paths.
 bool may_own(const Group& group, std::size_t member) {
   if (!is_relayed_beside_open_port(group, member)) return group.members[member].is_host();
   for (std::size_t other = 0; other < group.bandwidths.size(); ++other) {
@@ -98,19 +101,6 @@ std::vector<double> balanced_shares(const std::vector<double>& bandwidths) {
     shares.push_back(std::max(0.0, xi * line - 1) / static_cast<double>(members - 2));
   }
   return shares;
-}
-
-bool is_relayed_beside_open_port(const Group& group, std::size_t member) {
-  const auto is_open = [](const Contact& one) { return !one.addresses.empty(); };
-  const Contact& contact = group.members[member];
-  return contact.relayed && !contact.punches && std::ranges::any_of(group.members, is_open);
-}
-
-bool has_relayed_beside_open_port(const Group& group) {
-  for (std::size_t member = 0; member < group.size(); ++member) {
-    if (is_relayed_beside_open_port(group, member)) return true;
-  }
-  return false;
 }
 
 std::vector<double> shares_of(const Group& group) {

@@ -22,11 +22,6 @@ std::vector<double> balanced_shares(const std::vector<double>& bandwidths);
 // if most are known, and else counts as the median.
 std::vector<double> shares_of(const Group& group);
 
-// Whether the member's slice would pass the helpers, although an open port could carry it. Such a
-// member owns nothing until an open port is measured, and then gets a slice to be measured with.
-bool is_relayed_beside_open_port(const Group& group, std::size_t member);
-bool has_relayed_beside_open_port(const Group& group);
-
 // The largest (1 + (n-2) w_i) / b_i, in seconds a byte of the vector; 0 for a peer alone. Nobody
 // waits for a line of 0. Requires: as many shares as lines.
 double time_of_shares(const std::vector<double>& shares, const std::vector<double>& lines);
