@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "moshpit/report.hpp"
@@ -27,7 +26,9 @@ class RoundTraffic {
   void drained(std::size_t to, std::size_t window);
   // `chunk_bytes_received`: from all members, since the round began.
   void came(std::size_t from, std::size_t bytes, std::uint64_t chunk_bytes_received);
-  void contribution_came(std::size_t from, std::size_t bytes);
+  void contribution_came(std::size_t from) {
+    lines_[from].contributed = network_.loop().now() - start_;
+  }
   // The member's frame was the last one that a chunk of this peer's slice waited for.
   void completed_by(std::size_t member);
 
@@ -39,9 +40,6 @@ class RoundTraffic {
   std::uint64_t on_the_wire(std::uint64_t bytes) const;
   const PeakRate& up() const { return up_; }
   const PeakRate& down() const { return down_; }
-  // In bytes a second, if all links were as fast as the relayed ones; 0 if those brought no
-  // contribution. Nothing unless the group has both such links and an open port.
-  std::optional<double> rate_through_helpers() const;
 
  private:
   void measure_up();
@@ -54,7 +52,6 @@ class RoundTraffic {
     Time last_came{};
     Duration waited{0};
     Duration contributed{0};
-    std::uint64_t came_until_contributed = 0;
   };
 
   Network& network_;

@@ -126,18 +126,6 @@ TEST(Shares, WhoAcceptsNoConnectionsOwnsNothing) {
   EXPECT_EQ(shares_of(group), (std::vector<double>{1, 0, 0})) << "somebody must";
 }
 
-TEST(Shares, RelayedMembersOwnWhatTheirMeasuredPathsCarry) {
-  const auto share_of_open_port = [](std::uint64_t open, std::uint64_t relayed) {
-    Group group = group_of({open, relayed, relayed, relayed});
-    for (std::size_t i = 1; i < group.size(); ++i) group.members[i] = {{}, {}, true};
-    return shares_of(group).front();
-  };
-  EXPECT_DOUBLE_EQ(share_of_open_port(0, 0), 1);
-  EXPECT_DOUBLE_EQ(share_of_open_port(1'000'000, 0), 0.25);
-  EXPECT_DOUBLE_EQ(share_of_open_port(1'000'000, 5'000'000), 0);
-  EXPECT_DOUBLE_EQ(share_of_open_port(1'000'000, 200'000), 1);
-}
-
 TEST(Shares, TheSlowestLineSaysHowLongItTakes) {
   const Group group = group_of({1'000'000, 1'000'000, 1'000'000, 100'000});
   EXPECT_DOUBLE_EQ(seconds_a_byte(group, shares_of(group)), 1e-5);
