@@ -135,7 +135,8 @@ bool ShadowModel::exchange(const FragmentSet& due) {
   } else {
     for (const std::size_t i : wanted) exchange_by_copy(i, i, due);
   }
-  if (due[0] || replaces_buffers_ || has_new_attachments_) exchange_buffers();
+  const bool hands_first_over = due[0] && wanted.front() == 0;
+  if (hands_first_over || replaces_buffers_ || has_new_attachments_) exchange_buffers();
   return true;
 }
 
