@@ -23,19 +23,37 @@ class Measure(PathsTest):
         self.hosts.add_hop(homes)
         return homes
 
-    def test_time_from_the_start_until_status_shows_a_punched_path(self):
+    def seconds_until_punched(self, invite, homes):
+        """From the start of these trainers, until status has printed the path."""
+        began = time.monotonic()
+        trainers = [self.start(name, invite, *ENDLESS) for name in homes]
+        trainers[0].wait_for("round", end_whole(2, 1))
+        self.await_paths(invite, ["punched"])
+        seconds = time.monotonic() - began
+        for program in trainers:
+            program.kill()
+        return seconds
+
+    def test_time_from_the_start_of_a_run(self):
         seconds = []
         for attempt in range(20):
             homes = self.homes(31 + 2 * attempt, 2)
             invite, helper = self.helped()
-            began = time.monotonic()
-            trainers = [self.start(name, invite, *ENDLESS) for name in homes]
-            trainers[0].wait_for("round", end_whole(2, 1))
-            self.await_paths(invite, ["punched"])
-            seconds.append(time.monotonic() - began)
-            for program in (*trainers, helper):
-                program.kill()
-        print("seconds:", *(f"{one:.1f}" for one in sorted(seconds)))
+            seconds.append(self.seconds_until_punched(invite, homes))
+            helper.kill()
+        print("seconds in a new run:", *(f"{one:.1f}" for one in sorted(seconds)))
+
+    def test_time_from_the_start_of_a_late_trainer(self):
+        seconds = []
+        for attempt in range(20):
+            early, late = self.homes(31 + 2 * attempt, 2)
+            invite, helper = self.helped()
+            first = self.start(early, invite, *ENDLESS)
+            first.wait_for("round")
+            seconds.append(self.seconds_until_punched(invite, [late]))
+            first.kill()
+            helper.kill()
+        print("seconds of a late trainer:", *(f"{one:.1f}" for one in sorted(seconds)))
 
     def round_over(self, path, homes):
         invite, helper = self.helped()
