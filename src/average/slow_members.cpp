@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "wire/relayed_members.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -23,6 +25,7 @@ Duration late_from(Duration median, Duration lateness) {
 
 bool has_least_bandwidth(const Group& group) {
   if (group.bandwidths.empty()) return false;
+  if (is_relayed_beside_open_port(group, group.self)) return false;  // it may be the helper's
   const std::uint64_t own = group.bandwidths[group.self];
   const auto faster = std::ranges::count_if(
       group.bandwidths, [own](std::uint64_t other) { return other / times_slower > own; });

@@ -27,8 +27,9 @@ struct Address {
 struct Contact {
   PeerId id;
   std::vector<Address> addresses;
-  bool relayed = false;  // it has no addresses, but helpers relay links to it (net/tunnels.hpp)
-  bool punches = false;  // and all such links have become direct ones (net/puncher.hpp)
+  bool relayed = false;   // it has no addresses, but helpers relay links to it (net/tunnels.hpp)
+  bool punches = false;   // and all such links have become direct ones (net/puncher.hpp)
+  bool stranded = false;  // or its helpers are gone, and only its direct links are left
 
   // Other peers can open a link to it, so it can lead a group.
   bool is_host() const { return relayed || !addresses.empty(); }

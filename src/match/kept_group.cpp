@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "wire/relayed_members.hpp"
+
 namespace moshpit {
 
 void KeptGroup::begin(RoundTime time, const Contact& self, RenewalTerms terms,
@@ -24,14 +26,13 @@ void KeptGroup::begin(RoundTime time, const Contact& self, RenewalTerms terms,
 
 bool KeptGroup::can_renew(const Contact& self) const {
   if (!is_intact_ || has_outsider() || is_outnumbered()) return false;
-  const bool has_open_port = std::ranges::any_of(
-      group_->members, [](const Contact& one) { return !one.addresses.empty(); });
   return std::ranges::all_of(group_->members, [&](const Contact& member) {
     if (member.id != self.id) return std::ranges::count(linked_, member.id) > 0;
+    const bool has_same_paths = member.punches == self.punches && member.stranded == self.stranded;
     // These decide who owns a slice.
     return member.is_host() == self.is_host() &&
            member.addresses.empty() == self.addresses.empty() &&
-           (member.punches == self.punches || !has_open_port);
+           (has_same_paths || !has_open_port(*group_));
   });
 }
 

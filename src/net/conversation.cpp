@@ -261,6 +261,7 @@ bool Conversation::take_whereabouts(ByteView payload) {
   theirs_->sender.addresses = std::move(whereabouts->addresses);
   theirs_->sender.relayed = whereabouts->relayed;
   theirs_->sender.punches = whereabouts->punches;
+  theirs_->sender.stranded = whereabouts->stranded;
   return true;
 }
 
@@ -310,7 +311,7 @@ void Conversation::tell_whereabouts(const Contact& self) {
     unsaid_->outbound_only = self.addresses.empty();
     return;
   }
-  const Whereabouts whereabouts{self.addresses, self.relayed, self.punches};
+  const Whereabouts whereabouts{self.addresses, self.relayed, self.punches, self.stranded};
   send({FrameKind::moved, 0, 0}, encode(whereabouts), Priority::control);
 }
 

@@ -56,6 +56,7 @@ Contact Network::State::self() const {
   if (advertised_) contact.addresses = listening();
   contact.relayed = contact.addresses.empty() && (has_detour() || !introduced_.empty());
   contact.punches = contact.relayed && has_detour() && !introduced_.empty() && relayed_.empty();
+  contact.stranded = contact.relayed && !has_detour();
   return contact;
 }
 

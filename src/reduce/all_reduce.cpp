@@ -14,6 +14,7 @@
 #include "reduce/shares.hpp"
 #include "wire/chunk.hpp"
 #include "wire/reduce_messages.hpp"
+#include "wire/relayed_members.hpp"
 
 namespace moshpit {
 namespace {
@@ -33,6 +34,43 @@ constexpr Duration before_freeing = std::chrono::milliseconds(4);
 std::optional<double> slow_line(const Network& network) {
   const double limit = network.line_limit();
   return limit > 0 && limit < Goodput::at_first ? std::optional(limit) : std::nullopt;
+}
+
+std::uint64_t bytes_in_flight(Network& network, const Group& group) {
+  double bytes = 0;
+  for (const Contact& member : group.members) {
+    bytes += static_cast<double>(network.on_its_way(member.id).value_or(0));
+  }
+  return static_cast<std::uint64_t>(bytes * network.bulk_weight());
+}
+
+// Beside relayed members, an open port begins with all slices. Its round can then end before its
+// results have left, and the contributions can come too fast to be timed.
+Task<> measure_open_port(Network& network, MeasuredBandwidth& bandwidth, Group group, PeakRate up,
+                         PeakRate down) {
+  constexpr Duration between_looks = std::chrono::milliseconds(100);
+  const std::uint64_t backlog = bytes_in_flight(network, group);
+  up.restart(0, network.loop().now());
+  for (std::uint64_t left = backlog; left > 0 && up.bytes_per_second() == 0;) {
+    co_await network.loop().sleep_for(between_looks);
+    const std::uint64_t before = std::exchange(left, bytes_in_flight(network, group));
+    if (left >= before || left == 0) break;  // other traffic, or the link has been idle
+    up.moved(backlog - left, network.loop().now());
+  }
+  bandwidth.learn(up, down.bytes_per_second() > 0 ? down : up);
+}
+
+// False if the round measures this peer as one without relayed members would.
+bool learn_beside_relays(Network& network, TaskGroup& tasks, MeasuredBandwidth& bandwidth,
+                         const Group& group, const RoundTraffic& traffic) {
+  if (!has_relayed_beside_open_port(group)) return false;
+  if (const auto rate = traffic.rate_through_helpers()) {
+    bandwidth.learn_relayed(*rate, traffic.up());
+    return true;
+  }
+  if (shares_of(group)[group.self] * static_cast<double>(group.size()) <= 1) return false;
+  tasks.spawn(measure_open_port(network, bandwidth, group, traffic.up(), traffic.down()));
+  return true;
 }
 
 }  // namespace
@@ -129,7 +167,8 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   // Deadlines follow what a peer says of its line: one that never owns anything, or came to no end,
   // takes what it has seen as it is.
   const bool compares = may_own && round->reducer().finished();
-  bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
+  const bool is_mixed = learn_beside_relays(network_, tasks_, bandwidth_, group, traffic);
+  if (!is_mixed) bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
   if (round->reducer().finished()) go_on_answering(std::move(round));
   co_return report;
 }

@@ -100,6 +100,10 @@ class MeasuredBandwidth {
     seen_ = bytes_per_second_;
   }
 
+  // In place of learn(), with RoundTraffic::rate_through_helpers(). Only an owner can measure that,
+  // so the estimate of a peer without a slice grows until it gets a small one.
+  void learn_relayed(double rate, const PeakRate& up);
+
  private:
   // Times an equal part.
   static constexpr double small = 0.5;

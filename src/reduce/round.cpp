@@ -242,7 +242,8 @@ void Round::hear(const PeerId& from, Bytes frame) {
   if (reducer_.is_gone(*member) || !traffic_.has_heard(*member)) work_[*member]->set();
   const std::size_t bytes = frame.size();
   const auto chunk = decode_chunk(frame);
-  if (chunk && chunk->header.kind == ChunkKind::contribution) traffic_.contribution_came(*member);
+  if (chunk && chunk->header.kind == ChunkKind::contribution)
+    traffic_.contribution_came(*member, bytes);
   const bool counts = !reducer_.settled();
   const std::uint64_t completed = reducer_.counters().completed;
   const Time before = network_.loop().this_instant();

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "wire/relayed_members.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -43,6 +45,29 @@ void RoundTraffic::came(std::size_t from, std::size_t bytes, std::uint64_t chunk
   lines_[from].last_came = now;
   down_.moved(on_the_wire(chunk_bytes_received), now);
   measure_up();
+}
+
+void RoundTraffic::contribution_came(std::size_t from, std::size_t bytes) {
+  lines_[from].contributed = network_.loop().now() - start_;
+  lines_[from].came_until_contributed = lines_[from].came + bytes;
+}
+
+// The peak rate would be that of the direct links, and results wait for the slowest member.
+std::optional<double> RoundTraffic::rate_through_helpers() const {
+  if (!is_relayed_beside_open_port(group_, group_.self)) return std::nullopt;
+  double sum = 0;
+  double links = 0;
+  for (std::size_t member = 0; member < lines_.size(); ++member) {
+    const Contact& other = group_.members[member];
+    if (member == group_.self || !other.addresses.empty()) continue;
+    if (network_.path_to(other.id).value_or(Path::relayed) != Path::relayed) continue;
+    const Line& line = lines_[member];
+    sum += static_cast<double>(on_the_wire(line.came_until_contributed)) /
+           seconds(std::max(line.contributed, between_looks));
+    ++links;
+  }
+  if (links == 0) return std::nullopt;
+  return sum / links * static_cast<double>(lines_.size() - 1);
 }
 
 void RoundTraffic::completed_by(std::size_t member) {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "moshpit/report.hpp"
@@ -26,9 +27,7 @@ class RoundTraffic {
   void drained(std::size_t to, std::size_t window);
   // `chunk_bytes_received`: from all members, since the round began.
   void came(std::size_t from, std::size_t bytes, std::uint64_t chunk_bytes_received);
-  void contribution_came(std::size_t from) {
-    lines_[from].contributed = network_.loop().now() - start_;
-  }
+  void contribution_came(std::size_t from, std::size_t bytes);
   // The member's frame was the last one that a chunk of this peer's slice waited for.
   void completed_by(std::size_t member);
 
@@ -40,6 +39,9 @@ class RoundTraffic {
   std::uint64_t on_the_wire(std::uint64_t bytes) const;
   const PeakRate& up() const { return up_; }
   const PeakRate& down() const { return down_; }
+  // In bytes a second, if all links were as fast as the relayed ones; 0 if those brought no
+  // contribution. Nothing unless the group has both such links and an open port.
+  std::optional<double> rate_through_helpers() const;
 
  private:
   void measure_up();
@@ -52,6 +54,7 @@ class RoundTraffic {
     Time last_came{};
     Duration waited{0};
     Duration contributed{0};
+    std::uint64_t came_until_contributed = 0;
   };
 
   Network& network_;

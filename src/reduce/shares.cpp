@@ -5,6 +5,7 @@
 
 #include "base/assert.hpp"
 #include "moshpit/bandwidth_limit.hpp"
+#include "wire/relayed_members.hpp"
 
 namespace moshpit {
 namespace {
@@ -43,13 +44,15 @@ double median_of(std::vector<double> lines) {
   return *middle;
 }
 
-// The slice of a member with relayed links would pass the helpers, whose bandwidth no round has
-// measured. So it owns one only if nobody has an open port.
+// Beside an open port, a relayed member owns nothing until that port is measured. Then it gets a
+// slice, with which it measures its own paths. A stranded one may be out of some members' reach.
 bool may_own(const Group& group, std::size_t member) {
-  const auto is_open = [](const Contact& one) { return !one.addresses.empty(); };
-  const Contact& contact = group.members[member];
-  return is_open(contact) || contact.punches ||
-         (contact.relayed && std::ranges::none_of(group.members, is_open));
+  if (group.members[member].stranded) return !has_open_port(group);
+  if (!is_relayed_beside_open_port(group, member)) return group.members[member].is_host();
+  for (std::size_t other = 0; other < group.bandwidths.size(); ++other) {
+    if (!group.members[other].addresses.empty() && group.bandwidths[other] > 0) return true;
+  }
+  return false;
 }
 
 // Of those that may own something. Whose line is not known yet may have one that holds everybody
@@ -105,7 +108,11 @@ std::vector<double> shares_of(const Group& group) {
   std::vector<double> lines = believed_lines(group);
   const double median = median_of(lines);
   const double unknown = most_are_known(group, lines) ? 0 : median;
-  for (double& line : lines) line = line == 0 ? unknown : std::min(line, most_of_median * median);
+  for (std::size_t member = 0; member < group.size(); ++member) {
+    double& line = lines[member];
+    if (line == 0) line = is_relayed_beside_open_port(group, member) ? median : unknown;
+    line = std::min(line, most_of_median * median);
+  }
   const double best = std::ranges::max(lines);
   bool somebody_owns = false;
   for (std::size_t member = 0; member < group.size(); ++member) {

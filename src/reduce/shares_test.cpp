@@ -126,10 +126,32 @@ TEST(Shares, WhoAcceptsNoConnectionsOwnsNothing) {
   EXPECT_EQ(shares_of(group), (std::vector<double>{1, 0, 0})) << "somebody must";
 }
 
+TEST(Shares, RelayedMembersOwnWhatTheirMeasuredPathsCarry) {
+  const auto share_of_open_port = [](std::uint64_t open, std::uint64_t relayed) {
+    Group group = group_of({open, relayed, relayed, relayed});
+    for (std::size_t i = 1; i < group.size(); ++i) group.members[i] = {{}, {}, true};
+    return shares_of(group).front();
+  };
+  EXPECT_DOUBLE_EQ(share_of_open_port(0, 0), 1);
+  EXPECT_DOUBLE_EQ(share_of_open_port(1'000'000, 0), 0.25);
+  EXPECT_DOUBLE_EQ(share_of_open_port(1'000'000, 5'000'000), 0);
+  EXPECT_DOUBLE_EQ(share_of_open_port(1'000'000, 200'000), 1);
+}
+
 TEST(Shares, TheSlowestLineSaysHowLongItTakes) {
   const Group group = group_of({1'000'000, 1'000'000, 1'000'000, 100'000});
   EXPECT_DOUBLE_EQ(seconds_a_byte(group, shares_of(group)), 1e-5);
   EXPECT_EQ(seconds_a_byte(group_of({0, 0, 0}), std::vector<double>(3, 1.0 / 3)), 0);
+}
+
+TEST(Shares, GoToAnOpenPortWhenTheHelpersAreGone) {
+  Group group = group_of({1'000'000, 8'000'000, 8'000'000});
+  for (const std::size_t i : {1U, 2U}) group.members[i] = {group.members[i].id, {}, true};
+  EXPECT_EQ(shares_of(group)[0], 0);
+  for (const std::size_t i : {1U, 2U}) group.members[i].stranded = true;
+  EXPECT_NEAR(shares_of(group)[0], 1, 1e-9);
+  group.members[0].addresses.clear();
+  EXPECT_NEAR(shares_of(group)[1], 0.5, 1e-9);
 }
 
 // They come off the wire.

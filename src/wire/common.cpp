@@ -16,6 +16,7 @@ void to_wire(const Contact& contact, wire::Contact& out) {
   to_wire(contact.addresses, *out.mutable_addresses());
   out.set_relayed(contact.relayed);
   out.set_punches(contact.punches);
+  out.set_stranded(contact.stranded);
 }
 
 void to_wire(const std::vector<Address>& addresses,
@@ -42,7 +43,8 @@ std::optional<Contact> contact_from_wire(const wire::Contact& message) {
   auto addresses = addresses_from_wire(message.addresses());
   if (!id || !addresses) return std::nullopt;
   const bool relayed = message.relayed() && addresses->empty();
-  return Contact{*id, *std::move(addresses), relayed, relayed && message.punches()};
+  return Contact{*id, *std::move(addresses), relayed, relayed && message.punches(),
+                 relayed && message.stranded()};
 }
 
 }  // namespace moshpit

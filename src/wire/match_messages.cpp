@@ -224,6 +224,7 @@ RoundId round_id(const RunId& run, const DirectoryKey& key, const PeerId& leader
     hasher.add(member.id.bytes).add(std::uint64_t{member.addresses.empty()});
     if (member.relayed) hasher.add(as_bytes("relayed"));
     if (member.punches) hasher.add(as_bytes("punches"));
+    if (member.stranded) hasher.add(as_bytes("stranded"));
   }
   for (const std::uint64_t bandwidth : group.bandwidths) hasher.add(bandwidth);
   hasher.add(group.content);

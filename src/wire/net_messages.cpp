@@ -74,6 +74,7 @@ Bytes encode(const Whereabouts& whereabouts) {
   to_wire(whereabouts.addresses, *message.mutable_addresses());
   message.set_relayed(whereabouts.relayed);
   message.set_punches(whereabouts.punches);
+  message.set_stranded(whereabouts.stranded);
   return serialise(message);
 }
 
@@ -101,7 +102,8 @@ std::optional<Whereabouts> decode_whereabouts(ByteView bytes) {
   auto addresses = addresses_from_wire(message.addresses());
   if (!addresses) return std::nullopt;
   const bool relayed = message.relayed() && addresses->empty();
-  return Whereabouts{*std::move(addresses), relayed, relayed && message.punches()};
+  return Whereabouts{*std::move(addresses), relayed, relayed && message.punches(),
+                     relayed && message.stranded()};
 }
 
 std::optional<DialBackQuestion> decode_dial_back_question(ByteView bytes) {

@@ -18,7 +18,7 @@
 namespace moshpit {
 
 // Of the handshake and of the envelope. Peers of different versions do not talk to each other.
-inline constexpr std::uint32_t network_version = 17;
+inline constexpr std::uint32_t network_version = 18;
 
 struct Hello {
   std::uint32_t version = network_version;
@@ -51,6 +51,7 @@ struct Whereabouts {
   std::vector<Address> addresses;
   bool relayed = false;  // as in a Contact
   bool punches = false;  // likewise
+  bool stranded = false;
 };
 
 struct DialBackQuestion {

@@ -5,6 +5,7 @@ sudo paths_test.py PATH_OF_MOSHPIT [unittest arguments]
 """
 
 import pathlib
+import statistics
 import subprocess
 import sys
 import time
@@ -83,6 +84,29 @@ class Punching(PathsTest):
         self.await_paths(invite, ["lan"])
         self.assert_no_round_is_lost(
             trainers, lambda: self.hosts.shell("net", "ip link set v11 nomaster"))
+
+
+class Slices(PathsTest):
+    def vectors_sent_by_open_port(self, megabits):
+        """Beside three relayed trainers: 1 without a slice, and 3 with all of them."""
+        for name, rate in megabits.items():
+            self.hosts.shell(name, f"tc qdisc add dev eth0 root tbf rate {rate}mbit burst 32k "
+                                   "latency 50ms")
+        invite, _ = self.helped()
+        words = ("run", "--hidden", "256", "--cpu-limit", "0.01", "--period-seconds", "3",
+                 "--min-peers", "4")
+        trainers = [self.start(one, invite, *words) for one in ("cloud2", "home", "office", "lab")]
+        rounds = trainers[0].wait_for(
+            "round", lambda all_: sum(is_whole(one, 4) for one in all_) > 9)
+        vectors = [one["bytes_sent"] / (4 * 795 * 256) for one in rounds if is_whole(one, 4)]
+        print("vectors:", *(f"{one:.1f}" for one in vectors), file=sys.stderr)
+        return statistics.median(vectors[-7:])
+
+    def test_they_leave_an_open_port_with_a_slow_uplink(self):
+        self.assertLess(self.vectors_sent_by_open_port({"cloud2": 10}), 1.7)
+
+    def test_they_avoid_a_slow_helper(self):
+        self.assertGreater(self.vectors_sent_by_open_port({"cloud2": 40, "cloud": 8}), 2.9)
 
 
 class WaysIn(PathsTest):

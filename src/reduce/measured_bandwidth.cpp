@@ -1,0 +1,11 @@
+#include "reduce/measured_bandwidth.hpp"
+
+namespace moshpit {
+
+void MeasuredBandwidth::learn_relayed(double rate, const PeakRate& up) {
+  constexpr double fastest = 1e12;
+  if (up.bytes_per_second() > 0) rate = std::min(rate, up.bytes_per_second());
+  seen_ = bytes_per_second_ = rate > 0 ? rate : std::min(growth * bytes_per_second_, fastest);
+}
+
+}  // namespace moshpit
