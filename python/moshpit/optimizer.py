@@ -287,7 +287,7 @@ class Optimizer(Optimizers):
         self._model = (RankedModel(_unwrapped(model), self.inner, stepping, self._ranks)
                        if self._ranks.is_distributed else
                        SteppedModel(_unwrapped(model), self.inner, stepping))
-        self._frozen = self._model._frozen_parameters()
+        self._frozen = self._model._named.frozen()
         self._watch = BatchWatch(model, self._model._bus)
         self._patches.callback(self._watch.close)
 

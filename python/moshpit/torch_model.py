@@ -15,26 +15,19 @@ from torch.optim import Optimizer
 
 from moshpit import Error, RunPlan, TrainedModel, Trainer, TrainingWarning
 from moshpit._state import layout
-from moshpit._state.aliases import aliases_among
-from moshpit._state.buffers import NamedBuffers, PositionalBuffers, survey_buffers
+from moshpit._state.buffers import NamedBuffers, PositionalBuffers
 from moshpit._state.bus import Bus, refuse_graph_capture
 from moshpit._state.copier import Copier
-from moshpit._state.frozen import FrozenWatch, fingerprint, select_frozen
+from moshpit._state.frozen import FrozenWatch, fingerprint
 from moshpit._state.gradients import are_finite, mark_as_reached
 from moshpit._state.layout import Entry
-from moshpit._state.names import survey_names
-from moshpit._state.optimizer_list import OneOrMore, as_one, members_of, name_of, stepped_by
+from moshpit._state.optimizer_list import OneOrMore, as_one, name_of, stepped_by
 from moshpit._state.optimizer_state import WrappedOptimizer, needing_sparse_gradients
+from moshpit._state.parameters import Parameters
 from moshpit._state.parts import Parts
 from moshpit._state.pieces import whole_tensors
-from moshpit._state.tensors import (
-    Vector,
-    check_trainable,
-    entry_for,
-    is_on_host,
-    parameters_of,
-    return_freed_memory,
-)
+from moshpit._state.selection import Selection
+from moshpit._state.tensors import Vector, is_on_host, return_freed_memory
 from moshpit._state.weight_copies import WeightCopies
 from moshpit._step.clipping import Gradients
 from moshpit._step.device_batches import DeviceBatches
@@ -83,15 +76,8 @@ class TorchModel(TrainedModel):
         self.optimizer = as_one(optimizer)
         self._trainer: Callable[[], Optional[Trainer]] = lambda: None  # see step_by()
         self._samples = 0.0
-        trained = {name: one for name, one in parameters_of(module).items() if one.requires_grad}
-        if not trained:
-            raise Error("invalid_argument", "All parameters of this module are frozen "
-                                            "(requires_grad=False): there is nothing to train.")
-        for name, parameter in trained.items():
-            check_trainable(name, parameter)
-        self._shapes = {name: parameter.shape for name, parameter in trained.items()}
-        self._also_averaged = select_frozen(also_average, self._frozen_parameters())
-        self._wrapped = WrappedOptimizer(self.optimizer, trained)
+        self._named = Parameters(module, also_average)
+        self._wrapped = WrappedOptimizer(self.optimizer, self._named.trained())
         if not set(module.parameters()).issuperset(self._wrapped.parameters()):
             raise Error("invalid_argument", "The optimizer has parameters that do not belong to "
                                             "this module: create it from module.parameters().")
@@ -100,22 +86,16 @@ class TorchModel(TrainedModel):
         self._weight_copies = WeightCopies(self._wrapped.inner, self._bus)
         self._parts = Parts(self._copier, self._weight_copies)
         self._batches = DeviceBatches(self._bus)
-        self._aliases = aliases_among(trained)
-        self._moments = self._wrapped.survey(trained) if average_moments else []
-        self._may_average_moments = average_moments and not self._wrapped.why_local
-        self._choose_moments(sends_only_sgd=False)
-        # The order of a plan without a layout. A Trainer rearranges the vectors for its run.
-        self._entries = [entry_for(layout.PARAMETER, *item) for item in trained.items()]
-        self._entries += self._moments if self._average_moments else []
+        self._selection = Selection(self._named, self._wrapped, average_moments)
+        self._describe_state()
         self._vectors: dict[str, Vector] = {}
         self._range: Optional[range] = None  # of the part that is being fetched or stored
         self._has_freed_gradients = False  # see _free_gradients()
         self._frozen_of_run = 0
-        self._mode = ""
         self._steps = 0  # of the optimizer
         self._watched_at = 0  # of those
         self._watch = FrozenWatch({})
-        self._arrange("", self._entries, PositionalBuffers(module, self._bus))
+        self._arrange_by_position()  # a Trainer rearranges the vectors for its run
 
     @property
     def gradients(self) -> NDArray[np.float32]:
@@ -140,7 +120,7 @@ class TorchModel(TrainedModel):
                 return by_position
         kind = name_of(self._wrapped.inner) if self._average_moments else ""
         return fingerprint(kind, [frozen[name] for name in sorted(frozen)
-                                  if name not in self._also_averaged])
+                                  if name not in self._named.also_averaged])
 
     def optimizer_step(self) -> None:
         """Steps the optimizer. The Trainer calls this."""
@@ -292,7 +272,7 @@ class TorchModel(TrainedModel):
         is_due = self._steps > min(2 * self._watched_at, self._watched_at + _LONGEST_UNWATCHED)
         if is_due or not (self._mode == "auto" or self._parts.is_held):
             self._watched_at = self._steps
-            self._watch.check(self._frozen_parameters(), self._bus)
+            self._watch.check(self._named.frozen(), self._bus)
             if not self.optimizer_state.size:  # an empty part is never fetched
                 self._state()
 
@@ -359,22 +339,24 @@ class TorchModel(TrainedModel):
         return struct.pack("dQ", tally.bad_samples, tally.bad_batches)
 
     def _frozen_values(self) -> dict[str, Tensor]:
-        return self._frozen_parameters()
+        return self._named.frozen()
 
-    def _choose_moments(self, sends_only_sgd: bool) -> None:
-        """Fragments would average Adam's two moments of a weight at different times."""
-        is_sgd = all(isinstance(one, torch.optim.SGD) for one in members_of(self._wrapped.inner))
-        self._average_moments = self._may_average_moments and (is_sgd or not sends_only_sgd)
-        self.divides_by_state = self._average_moments and not is_sgd
+    @property
+    def _mode(self) -> str:
+        return self._selection.mode
+
+    def _describe_state(self) -> None:
+        self._average_moments = self._selection.has_moments
+        self.divides_by_state = self._average_moments and not self._selection.is_sgd
         # It is zero when the optimizer is to forget.
         self.own_memory = np.ones(0 if self._average_moments else 1, np.float32)
 
     def _for_new_run(self, mode: str, has_fragments: bool) -> "TorchModel":
         """Called by plan_for(). Returns a copy, because a Trainer may be using this object."""
         planned = copy.copy(self)
-        planned._vectors = {}
+        planned._vectors, planned._selection = {}, copy.copy(self._selection)
         planned._fit_to_mode(mode, has_fragments or mode == "auto", "")
-        planned._arrange_by_name(mode, "", int8=False)
+        planned._arrange_by_name("", int8=False)
         return planned
 
     @torch.no_grad()
@@ -387,48 +369,28 @@ class TorchModel(TrainedModel):
         self._batches = DeviceBatches(self._bus)
         self._parts.rounding_seed = None
         if not plan.layout and not plan.attachments:
-            self._arrange("", self._entries, PositionalBuffers(self.module, self._bus))
+            self._arrange_by_position()
         last = {"outer": self.parameters.size, "auto": 0}.get(plan.mode, self.optimizer_state.size)
         length = self.parameters.size + self.statistics.size + last
         # A plan from plan_for() whose layout was cleared has the lengths of the named order.
         if plan.layout or plan.attachments or plan.elements != length:
             codec = plan.codec if plan.mode == "moshpit-sgd" else plan.state_codec
-            self._arrange_by_name(plan.mode, plan.layout, codec == "int8").begin()
+            self._arrange_by_name(plan.layout, codec == "int8").begin()
             self._guards_statistics = True
-        self._watch = FrozenWatch({name: one for name, one in self._frozen_parameters().items()
-                                   if not self.layout or name not in self._also_averaged})
+        self._watch = FrozenWatch({name: one for name, one in self._named.frozen().items()
+                                   if not self.layout or name not in self._named.also_averaged})
 
     def _fit_to_mode(self, mode: str, has_fragments: bool, text: str) -> None:
-        self._mode, self._aliases = mode, aliases_among(self._parameters())
-        if has_fragments:
-            self._aliases.refuse_overlap()
-        if mode == "collective":
-            self._wrapped.check_shareable()
-        has_moments = f"\n{layout.OPTIMIZER} " in text
-        is_unfit = has_fragments or self._wrapped.has_codes
-        self._choose_moments(mode == "moshpit-sgd" and is_unfit and not has_moments)
+        self._selection.fit(self._parameters(), mode, has_fragments, text)
+        self._describe_state()
 
-    def _survey(self) -> list[Entry]:
-        trained = self._parameters()
-        entries = [entry_for(layout.PARAMETER, *item) for item in trained.items()]
-        return entries + (self._wrapped.survey(trained) if self._average_moments else [])
+    def _arrange_by_position(self) -> None:
+        self._arrange("", self._selection.by_position, PositionalBuffers(self.module, self._bus))
 
-    def _arrange_by_name(self, mode: str, text: str, int8: bool) -> NamedBuffers:
-        """Takes the order of the layout `text`, or this model's own if that is empty."""
-        left_out = {} if mode == "collective" else self._aliases.missing_from(text)
-        entries = [one for one in self._survey() if one.name not in left_out]
-        kept = layout.OPTIMIZER if mode in ("outer", "auto") else None
-        local = [one for one in entries if one.kind == kept]
-        entries = [one for one in entries if one.kind != kept]
-        local.sort(key=lambda one: one.name)  # a peer with another order may load the checkpoint
-        entries += survey_buffers(self.module, self._also_averaged)
-        if text:
-            ours, entries = entries, layout.parse(text)
-            layout.check_same_tensors(ours, entries)
-        else:
-            entries += survey_names(self.module, entries, left_out)
-        buffers = NamedBuffers(self.module, self._also_averaged, entries, int8, self._bus)
-        self._arrange(text or layout.to_text(entries), entries + local, buffers)
+    def _arrange_by_name(self, text: str, int8: bool) -> NamedBuffers:
+        shared, local = self._selection.by_name(self._parameters(), text)
+        buffers = NamedBuffers(self.module, self._named.also_averaged, shared, int8, self._bus)
+        self._arrange(text or layout.to_text(shared), shared + local, buffers)
         return buffers
 
     def _arrange(self, text: str, entries: list[Entry],
@@ -445,27 +407,12 @@ class TorchModel(TrainedModel):
         self.attachments = buffers.attachments
 
     def _parameters(self) -> dict[str, Tensor]:
-        """Those that are trained. Looked up each time, because to() puts others in their place."""
-        found = parameters_of(self.module)
-        for name, parameter in found.items():
-            if parameter.requires_grad and name not in self._shapes:
-                raise Error("invalid_argument", f"{name} was frozen or missing when the TorchModel "
-                                                "was created: freeze it, or make it trainable "
-                                                "before you create the TorchModel.")
-        for name, shape in self._shapes.items():
-            if name not in found or found[name].shape != shape:
-                raise Error("invalid_argument", f"{name} was removed or resized: finish changing "
-                                                "the model before you create the TorchModel.")
-        trained = {name: found[name] for name in self._shapes}
+        trained = self._named.trained()
         self._wrapped.follow(trained)
         return trained
 
-    def _frozen_parameters(self) -> dict[str, Tensor]:
-        return {name: parameter for name, parameter in parameters_of(self.module).items()
-                if name not in self._shapes}
-
     def _unique(self) -> dict[str, Tensor]:
-        return self._aliases.unique(self._parameters())
+        return self._selection.aliases.unique(self._parameters())
 
     def _state(self) -> dict[str, Tensor]:
         state = self._wrapped.state(self._parameters()) if self._average_moments else {}

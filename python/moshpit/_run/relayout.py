@@ -56,7 +56,7 @@ class _Tensors:
         last = trained if plan.mode == "outer" else _entries(plan, OPTIMIZER)
         first, buffers, rest = np.split(sections["state"],
                                         [_length(trained), plan.elements - _length(last)])
-        names = {one.name for one in trained} | model._aliases.first_names.keys()
+        names = {one.name for one in trained} | model._selection.aliases.first_names.keys()
         local = [one for one in model.moments() if one.name.rpartition(":")[0] in names]
         self.parts = {"parameters": _split(first, trained),
                       "moments": _split(sections.get("optimizer", rest[:0]), local),
@@ -85,7 +85,7 @@ def _is_convertible(old: RunPlan, new: RunPlan, model: Any) -> bool:
     moves_moments = bool(_entries(old, OPTIMIZER)) != bool(_entries(new, OPTIMIZER))
     may_move = old.fragments != new.fragments or model._wrapped.has_codes
     is_needed = before != after or leaves_auto or (moves_moments and may_move)
-    lost = {one.name for one in before - after} - model._aliases.first_names.keys()
+    lost = {one.name for one in before - after} - model._selection.aliases.first_names.keys()
     same_buffers = _entries(old, *_OF_BUFFERS) == _entries(new, *_OF_BUFFERS)
     return is_needed and not lost and same_buffers
 
@@ -94,7 +94,7 @@ def _check_frozen(plan: RunPlan, model: Any, added: dict[str, Any]) -> None:
     """The checkpoint lacks the weights that were frozen, so the script's must be the same."""
     frozen = {**model._frozen_values(), **added}
     tensors = [frozen[name] for name in sorted(frozen)
-               if name not in model._also_averaged and ".original_module." not in name]
+               if name not in model._named.also_averaged and ".original_module." not in name]
     own = [fingerprint(kind, tensors) for kind in ("", name_of(model.optimizer))]
     if plan.frozen not in (0, *own):
         raise Error("incompatible", "The optimizer, or the weights that were frozen, differ from "

@@ -57,7 +57,7 @@ class RunSettings:
         """A run in moshpit-sgd mode stays in it: that is the default of release 0.2.0."""
         fields = dict(self._fields)
         is_auto = self.leaves_mode_open and mode_of_run != "moshpit-sgd"
-        is_auto = is_auto and not model._aliases.overlap  # which rules out fragments
+        is_auto = is_auto and not model._selection.aliases.overlap  # which rules out fragments
         mode = fields.pop("mode", "auto" if is_auto else "moshpit-sgd")
         if mode == "outer":
             preset = _for_slow_links(RunPlan(**{"changes": model.parameters.size, **self._fields}))

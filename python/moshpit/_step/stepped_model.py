@@ -55,7 +55,7 @@ class SteppedModel(TorchModel):
     def tell_of_local_state(self) -> None:
         if self._wrapped.why_local:
             logger.info("The optimizer state stays on this machine%s, because %s.",
-                        "" if self._moments else " and starts anew after a restart",
+                        "" if self._selection.moments else " and starts anew after a restart",
                         self._wrapped.why_local)
 
     def own_gradients(self) -> Gradients:
@@ -87,7 +87,7 @@ class SteppedModel(TorchModel):
 
     def moments(self) -> list[Entry]:
         """Returns the optimizer state in the order of a checkpoint's section "optimizer"."""
-        return sorted(self._moments, key=lambda one: one.name)
+        return sorted(self._selection.moments, key=lambda one: one.name)
 
     def unshared_moments(self) -> Vector:
         """Those that the Trainer does not know of, such as 8-bit state."""
@@ -139,8 +139,8 @@ class RankedModel(SteppedModel):
         self._copier.holds_values, self._copier.share = ranks.index == 0, ranks.share
         self._parts.moves_state = False
         self.is_whole = not any(map(is_sharded, module.parameters()))
-        frozen = self._frozen_parameters()
-        if any(is_sharded(frozen[name]) for name in self._also_averaged):
+        frozen = self._named.frozen()
+        if any(is_sharded(frozen[name]) for name in self._named.also_averaged):
             raise Error("invalid_argument", "also_average names parameters that FSDP2 has sharded: "
                                             "leave them out of fully_shard() with ignored_params.")
         self._frozen_samples = {name: sample_of(gathered(one)) for name, one in frozen.items()}
