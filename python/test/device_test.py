@@ -66,6 +66,15 @@ class Traffic(OptimizerRuns):
                     self.assertLess(one["copies"], 16)
                 self.assertAlmostEqual(bytes_in(counts[8:]), size, delta=0.1)
 
+    def test_a_fragment_of_many_flat_copies_waits_no_more_often(self):
+        with mock.patch.object(pieces, "FLAT_SIZE", 2000), mock.patch.multiple(
+                bus, FLAT_SIZE=2000, _SPARE_ROOM=16_000):
+            for plan in ({"mode": "moshpit-sgd", "period": 2}, PLANS["collective"],
+                         {"mode": "outer", "period": 2, "fragments": 2}):
+                with self.subTest(**plan):
+                    counts = self.count(4, **{**plan, "overlap": 0})
+                    self.assertLessEqual(max(one["waits"] for one in counts), 4)
+
     def test_an_overlapping_average_waits_at_most_four_times(self):
         for plan, averages in (({"period": 4}, 4), (PLANS["outer"], 8),
                                ({**PLANS["collective"], "overlap": 1}, 16)):
@@ -111,7 +120,7 @@ class Copies(OptimizerRuns):
             trained._hold(True)  # as a Trainer does
             expected = weights(model).cpu()
             with mock.patch.object(pieces, "FLAT_SIZE", 7), mock.patch.multiple(
-                    bus, FLAT_SIZE=7, _MOST_IN_FLIGHT=50, _recorded_event=events):
+                    bus, FLAT_SIZE=7, _SPARE_ROOM=50, _recorded_event=events):
                 trained.fetch_range("parameters", 4, 40)
                 self.assert_close(trained.parameters[4:40], expected[4:40], 0)
                 trained.parameters[:] *= 2

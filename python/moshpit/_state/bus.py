@@ -19,7 +19,7 @@ Receiver = Callable[[Tensor], object]
 _Items = list[tuple[Tensor, Receiver]]
 
 FLAT_SIZE = 2**24  # values in one copy, for which the device needs temporary memory
-_MOST_IN_FLIGHT = 2**30  # bytes; PyTorch never gives pinned memory back
+_SPARE_ROOM = 2**30  # bytes in flight beyond a fragment; PyTorch never gives pinned memory back
 
 
 class _Route(NamedTuple):
@@ -39,6 +39,7 @@ class Bus:
     """A tensor that is in the right place already goes to its receiver at once."""
 
     def __init__(self) -> None:
+        self.fragment_bytes = 0
         self._waiting: dict[_Route, _Items] = {}
         self._sizes: collections.Counter[_Route] = collections.Counter()
         self._in_flight: collections.deque[_Copy] = collections.deque()
@@ -80,7 +81,7 @@ class Bus:
 
     def _send(self, route: _Route) -> None:
         items, size = self._waiting.pop(route), self._sizes.pop(route)
-        if self._bytes_in_flight >= _MOST_IN_FLIGHT:
+        if self._bytes_in_flight >= self.fragment_bytes + _SPARE_ROOM:
             self._drain()
         memory = torch.empty(size, dtype=route.dtype, device="cpu",
                              pin_memory=_can_pin(route.device))
