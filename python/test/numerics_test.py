@@ -46,7 +46,7 @@ class OptimizerState(OptimizerRuns):
     def test_a_clamp_is_not_taken_for_a_hidden_copy(self):
         def clamp(*_):
             for one in model.parameters():
-                one.data.clamp_(-0.01, 0.01)
+                one.data.clamp_(-0.005, 0.005)
 
         model = small_model()
         inner = Adam(model.parameters(), 0.01)
