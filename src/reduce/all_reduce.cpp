@@ -45,18 +45,25 @@ std::uint64_t bytes_in_flight(Network& network, const Group& group) {
 }
 
 // Beside relayed members, an open port begins with all slices. Its round can then end before its
-// results have left, and the contributions can come too fast to be timed.
+// results have left, and the contributions can come too fast to be timed. So this times half of
+// the backlog as one window, which evens out the stalls after lost packets.
 Task<> measure_open_port(Network& network, MeasuredBandwidth& bandwidth, Group group, PeakRate up,
                          PeakRate down) {
   constexpr Duration between_looks = std::chrono::milliseconds(100);
+  constexpr Duration longest_stall = std::chrono::seconds(1);
+  Loop& loop = network.loop();
   const std::uint64_t backlog = bytes_in_flight(network, group);
-  up.restart(0, network.loop().now());
-  for (std::uint64_t left = backlog; left > 0 && up.bytes_per_second() == 0;) {
-    co_await network.loop().sleep_for(between_looks);
-    const std::uint64_t before = std::exchange(left, bytes_in_flight(network, group));
-    if (left >= before || left == 0) break;  // other traffic, or the link has been idle
-    up.moved(backlog - left, network.loop().now());
+  std::uint64_t least = backlog;
+  Time least_at = loop.now();
+  up.restart(0, least_at);
+  while (least > backlog / 2 && loop.now() - least_at < longest_stall) {
+    co_await loop.sleep_for(between_looks);
+    const std::uint64_t left = bytes_in_flight(network, group);
+    if (left == 0 || left > least + backlog / 4) break;  // idle since some time, or the next round
+    if (left < least) least_at = loop.now();
+    least = std::min(least, left);
   }
+  up.moved(backlog - least, least_at);
   bandwidth.learn(up, down.bytes_per_second() > 0 ? down : up);
 }
 
@@ -64,11 +71,13 @@ Task<> measure_open_port(Network& network, MeasuredBandwidth& bandwidth, Group g
 bool learn_beside_relays(Network& network, TaskGroup& tasks, MeasuredBandwidth& bandwidth,
                          const Group& group, const RoundTraffic& traffic) {
   if (!has_relayed_beside_open_port(group)) return false;
+  const double share = shares_of(group)[group.self];
   if (const auto rate = traffic.rate_through_helpers()) {
-    bandwidth.learn_relayed(*rate, traffic.up());
+    // Contributions to a slice that was taken over start late, and say nothing about the path.
+    bandwidth.learn_relayed(share > 0 ? *rate : 0, traffic.up());
     return true;
   }
-  if (shares_of(group)[group.self] * static_cast<double>(group.size()) <= 1) return false;
+  if (share * static_cast<double>(group.size()) <= 1) return false;
   tasks.spawn(measure_open_port(network, bandwidth, group, traffic.up(), traffic.down()));
   return true;
 }
