@@ -120,5 +120,13 @@ class Settings020(Settings):
     release = "0.2.0"
 
 
+class Commands030(Commands020):
+    release = "0.3.0"
+
+
+class Settings030(Settings):
+    release = "0.3.0"
+
+
 if __name__ == "__main__":
     support.main(sys.argv)

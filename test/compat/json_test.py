@@ -127,6 +127,17 @@ class Json(support.Test):
         first.kill()
         self.assert_event(self.start(*command).next("comeback"))
 
+    def test_a_run_in_auto_mode(self):
+        common = (*SMALL, "--cpu-limit", "0.05")
+        first = self.start("run", *common, "--mode", "auto", "--steps", "100000000", "--page",
+                           "127.0.0.1:0")
+        invite = first.next("member")["invite"]
+        url = first.next("page")["url"]
+        self.assert_event(self.start("join", invite, *common).next("round", outcome="averaged"))
+        self.assert_reaches_shape("auto run.json", lambda: json.loads(get(url + "run.json")[1]))
+        self.assert_reaches_shape(
+            "auto status", lambda: support.last("status", self.output("status", invite, "--json")))
+
     def test_a_run_with_a_helper(self):
         output = self.output("invite", "new", MEETING_POINT, "--json")
         invite = self.assert_event(support.last("invite", output))["invite"]

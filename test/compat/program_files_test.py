@@ -45,7 +45,7 @@ class Checkpoints(Test):
                            "new.fp32", "--json", *LOCAL, *words)
 
     def test_a_finished_run_gives_its_step_and_its_save_file(self):
-        for mode in support.MODES:
+        for mode in self.modes:
             with self.subTest(mode):
                 wanted = self.wanted["checkpoints"][mode]
                 new = self.folder / "new.fp32"
@@ -62,11 +62,13 @@ class Checkpoints(Test):
 
         The run continues for one period only, because longer runs do not repeat exactly.
         """
-        for mode in support.MODES:
+        for mode in self.modes:
             with self.subTest(mode):
                 wanted = self.wanted["checkpoints"][mode]
                 output = self.resume(mode, *wanted["continued"]["words"].split())
-                self.assertEqual(support.last("member", output)["step"], wanted["step"])
+                # From 0.3.0 on, an extended run does not count its former closing step.
+                self.assertEqual(support.last("member", output)["step"],
+                                 wanted["continued"].get("step", wanted["step"]))
                 self.assertGreater(support.last("finished", output)["local_steps"], 0)
                 self.assert_close(floats_in(self.folder / "new.fp32"),
                                   flat(wanted["continued"]["parameters"]))
@@ -168,6 +170,34 @@ class Invites020(Test):
         status = support.last("status", self.output("status", *watch_only, "--json"))
         self.assertEqual(status["steps"], wanted["steps"])
         self.assertEqual(self.call("join", *watch_only, "--data", "data", *LOCAL).returncode, 2)
+
+
+class Checkpoints030(Checkpoints020):
+    release = "0.3.0"
+    modes = (*Checkpoints.modes, "auto")
+
+    def test_an_unfinished_auto_run_makes_its_remaining_steps(self):
+        wanted = self.wanted["auto-unfinished"]
+        output = self.resume("auto-unfinished", *wanted["continued"]["words"].split())
+        self.assertEqual(support.last("member", output)["step"], wanted["step"])
+        self.assertEqual(support.last("finished", output)["local_steps"],
+                         wanted["steps"] - wanted["local_steps"])
+        self.assert_close(floats_in(self.folder / "new.fp32"),
+                          flat(wanted["continued"]["parameters"]))
+        over = support.last("over", self.resume("auto-unfinished"))
+        self.assertEqual(over["steps"], wanted["plan"]["steps"])
+
+
+class Identity030(Identity):
+    release = "0.3.0"
+
+
+class Addresses030(Addresses020):
+    release = "0.3.0"
+
+
+class Invites030(Invites020):
+    release = "0.3.0"
 
 
 if __name__ == "__main__":

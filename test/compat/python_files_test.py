@@ -7,6 +7,7 @@
 import queue
 import sys
 import threading
+import time
 
 import moshpit
 import numpy as np
@@ -31,7 +32,7 @@ class Test(support.Test):
 class Checkpoints(Test):
     def test_each_mode_resumes_and_continues(self):
         """Only further training shows the momentum of the outer optimizer."""
-        for mode in support.MODES:
+        for mode in self.modes:
             with self.subTest(mode):
                 wanted = self.expected("numpy")[mode]
                 model = Point()
@@ -42,7 +43,7 @@ class Checkpoints(Test):
                 self.assert_close(model.parameters.tolist(), wanted["continued"]["parameters"])
 
     def test_checkpoints_of_the_program(self):
-        for mode in support.MODES:
+        for mode in self.modes:
             with self.subTest(mode):
                 wanted = self.expected("program")["checkpoints"][mode]
                 parameters = sum(wanted["parameters"].values(), [])
@@ -125,6 +126,33 @@ class Peers020(Peers):
         peer, checkpoint = results.get(timeout=support.TIMEOUT)
         self.assertEqual(checkpoint.step, wanted["step"])
         self.assert_fields(peer.plan, wanted["plan"])
+
+
+class Checkpoints030(Checkpoints020):
+    release = "0.3.0"
+    modes = (*Checkpoints.modes, "auto")
+
+    def test_an_auto_run_ends_as_training_without_moshpit_does(self):
+        wanted = self.expected("numpy")["auto"]
+        model, plain = Point(), Point()
+        trainer = self.resume(self.load("numpy/auto", wanted), model)
+        for part, values in wanted["values"].items():
+            getattr(plain, part)[:] = values
+        for _ in range(wanted["local_steps"], wanted["steps"]):
+            self.assertFalse(trainer.finished())
+            model.train(trainer, 1)
+            plain.backward()
+            plain.optimizer_step()
+        deadline = time.monotonic() + support.TIMEOUT
+        while not trainer.finished():  # The run ends in the background.
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.01)
+        trainer.finish()
+        self.assertEqual(model.values(), plain.values())
+
+
+class Peers030(Peers020):
+    release = "0.3.0"
 
 
 if __name__ == "__main__":

@@ -163,5 +163,20 @@ class Signatures020(signatures.Signatures):
             self.assertFalse(signatures.accepts(new, old), new)
 
 
+class Keywords030(Keywords020):
+    release = "0.3.0"
+
+
+class Signatures030(signatures.Signatures):
+    release = "0.3.0"
+    part = "without_torch"
+
+    def test_the_version_and_the_cause_of_an_error(self):
+        self.assertRegex(moshpit.__version__, r"^\d+\.\d+\.\d+")
+        with self.assertRaises(moshpit.Error) as raised:
+            moshpit.load_newest_checkpoint(self.folder / "data")
+        self.assertEqual(raised.exception.cause, "no_checkpoint")
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -15,8 +15,7 @@ import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
 # Where each release has its files/ and expected/.
-RELEASES = {"0.1.0": HERE, "0.2.0": HERE / "0.2.0"}
-MODES = ("moshpit-sgd", "collective", "outer")
+RELEASES = {"0.1.0": HERE, "0.2.0": HERE / "0.2.0", "0.3.0": HERE / "0.3.0"}
 # Bounds a test that hangs. No test demands a speed.
 TIMEOUT = 120
 
@@ -115,6 +114,7 @@ class Test(unittest.TestCase):
     """Each test works on its own copy of a release's files/, the program's working folder."""
 
     release = "0.1.0"  # A subclass repeats the tests for another one.
+    modes = ("moshpit-sgd", "collective", "outer")  # Those that the release has.
     program = None  # The path of moshpit, for the tests that run it.
 
     def setUp(self):

@@ -1,5 +1,6 @@
-"""The modules and optimizers of the checkpoints in files/torch/ and files/optimizer/."""
+"""The modules and optimizers of the checkpoints in files/torch/, optimizer/ and loop/."""
 
+import itertools
 import types
 
 import moshpit
@@ -54,7 +55,7 @@ def build(name):
 
 
 class Extras(Buffers):
-    """Adds what only 0.2.0 stores or names: extra state and a tied weight."""
+    """Adds what 0.1.0 does not store or name: extra state and a tied weight."""
 
     def __init__(self):
         super().__init__()
@@ -74,17 +75,26 @@ class Extras(Buffers):
 
 def script_for(name):
     """Returns the untrained module and the optimizer of a run in files/optimizer/."""
+    if name in ("batch-norm", "two-peers"):
+        # A bias before BatchNorm has only rounding errors as its gradient, which Adam would follow.
+        module = torch.nn.Sequential(torch.nn.Linear(3, 4, bias=False), torch.nn.BatchNorm1d(4),
+                                     torch.nn.Tanh(), torch.nn.Linear(4, 2))
+        return types.SimpleNamespace(module=module,
+                                     optimizer=torch.optim.Adam(module.parameters(), lr=0.01))
     module = Extras() if name == "extras" else torch.nn.Sequential(
         torch.nn.Linear(3, 4), torch.nn.Tanh(), torch.nn.Linear(4, 2))
     trainable = [one for one in module.parameters() if one.requires_grad]
     return types.SimpleNamespace(module=module, optimizer=torch.optim.AdamW(trainable, lr=0.01))
 
 
+def scheduler_of(script):
+    return torch.optim.lr_scheduler.ExponentialLR(script.optimizer, 0.99)
+
+
 def wrap(script, arguments):
     """Folders among the arguments are relative to the working folder."""
-    scheduler = torch.optim.lr_scheduler.ExponentialLR(script.optimizer, 0.99)
     return moshpit.Optimizer(script.module, script.optimizer, batch_size=BATCH,
-                             scheduler=scheduler, **arguments)
+                             scheduler=scheduler_of(script), **arguments)
 
 
 def backward(trained):
@@ -94,13 +104,46 @@ def backward(trained):
     return loss.item()
 
 
-def values_of(trained):
-    """Returns every tensor of the module and of the optimizer by name, as a flat list."""
+def run_loop(steps):
+    """Makes some more steps of the run in files/loop/, and returns what each of them saw.
+
+    The loop has a sampler, random numbers, a remembered object and a learning rate that it sets.
+    """
+    torch.manual_seed(3)  # The order of the samples depends on it, also after a resume.
+    script, data, seen = script_for("loop"), list(range(5 * BATCH)), []
+    plateau = torch.optim.lr_scheduler.ReduceLROnPlateau(script.optimizer, factor=0.5, patience=2)
+    with moshpit.Optimizer(script.module, script.optimizer, steps=14, batch_size=BATCH,
+                           checkpoints="loop", listen="127.0.0.1:0") as optimizer:
+        optimizer.remember("plateau", plateau)
+        loader = torch.utils.data.DataLoader(data, BATCH, sampler=optimizer.sampler(data))
+        for batch in itertools.islice(optimizer.batches(loader), steps):
+            seen.append({"step": optimizer.steps_done, "samples": batch.tolist(),
+                         "random": torch.rand(1).item(), "lr": optimizer.param_groups[0]["lr"]})
+            backward(script)
+            plateau.step(1.0)
+            optimizer.step()
+    return seen
+
+
+def tensors_of(trained):
     tensors = dict(trained.module.named_parameters())
     for name, parameter in trained.module.named_parameters():
         for key, value in trained.optimizer.state.get(parameter, {}).items():
             tensors[f"{name}:{key}"] = value
     tensors.update(trained.module.named_buffers())
+    return tensors
+
+
+def set_values(trained, values):
+    for name, tensor in tensors_of(trained).items():
+        tensor.data.copy_(torch.tensor(values[name]).reshape(tensor.shape))
+    if isinstance(trained.module, Extras):
+        trained.module.calls, = values["calls"]
+
+
+def values_of(trained):
+    """Returns every tensor of the module and of the optimizer by name, as a flat list."""
+    tensors = tensors_of(trained)
     if isinstance(trained.module, Extras):
         tensors["calls"] = torch.tensor(trained.module.calls)
     return {name: tensor.flatten().tolist() for name, tensor in tensors.items()}

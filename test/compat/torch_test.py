@@ -15,6 +15,7 @@ import moshpit
 import python_calls
 import signatures
 import support
+import torch_models
 from torch_models import BATCH, backward, build, script_for, values_of, wrap
 
 # isort: split
@@ -48,6 +49,10 @@ class Checkpoints(support.Test):
 
 class Checkpoints020(Checkpoints):
     release = "0.2.0"
+
+
+class Checkpoints030(Checkpoints):
+    release = "0.3.0"
 
 
 class Optimizer020(support.Test):
@@ -85,7 +90,9 @@ class Optimizer020(support.Test):
             self.assertEqual(found[tensor], values, tensor)
 
     def assert_continues(self, script, optimizer, wanted):
-        for _ in range(wanted["steps_done"], wanted["arguments"]["steps"]):
+        # A step of collective mode may take several batches.
+        steps = wanted["arguments"]["steps"] - wanted["steps_done"]
+        for _ in range(wanted.get("steps_left", steps)):
             self.assertFalse(optimizer.finished)
             backward(script)
             optimizer.step()
@@ -94,7 +101,7 @@ class Optimizer020(support.Test):
             found = values_of(script)
             for tensor, values in wanted["final"].items():
                 self.assert_close(found[tensor], values)
-        else:  # The result depends on when the overlapped outer steps end.
+        else:  # The result depends on when overlapped steps end, or on how peers are averaged.
             self.assertLess(backward(script), wanted["loss"])
 
     def test_load_state_dict(self):
@@ -115,9 +122,51 @@ class Optimizer020(support.Test):
             self.assertLessEqual(set(wanted["optimizer_metrics"]), set(optimizer.metrics()))
 
 
+class Optimizer030(Optimizer020):
+    release = "0.3.0"
+
+    def assert_continues(self, script, optimizer, wanted):
+        """A peer that has always been alone in auto mode trains bit for bit as PyTorch does."""
+        super().assert_continues(script, optimizer, wanted)
+        arguments = wanted["arguments"]
+        name = pathlib.Path(arguments.get("checkpoints") or arguments["run"]).name
+        if wanted["plan"]["mode"] == "auto" and name != "two-peers":
+            self.assertEqual(values_of(script), self.values_of_plain_pytorch(name, wanted))
+
+    def values_of_plain_pytorch(self, name, wanted):
+        plain = script_for(name)
+        scheduler = torch_models.scheduler_of(plain)
+        backward(plain)
+        plain.optimizer.step()  # It creates the optimizer's state.
+        torch_models.set_values(plain, wanted["values"])
+        plain.optimizer.param_groups[0]["lr"] = wanted["lr"]
+        for _ in range(wanted["steps_left"]):
+            backward(plain)
+            plain.optimizer.step()
+            scheduler.step()
+        return values_of(plain)
+
+    def test_the_marked_invite_starts_a_new_run_in_auto_mode(self):
+        arguments = self.expected("optimizer")["premade"]["arguments"]
+        arguments |= {"run": self.text_of("premade-invite"), "checkpoints": "new"}
+        script = script_for("new")
+        with wrap(script, arguments) as optimizer:
+            backward(script)
+            optimizer.step()
+        self.assertEqual(moshpit.load_newest_checkpoint("new").plan.mode, "auto")
+
+    def test_a_loop_goes_on_with_its_samples_random_numbers_and_learning_rates(self):
+        wanted = self.expected("loop")["after"]
+        self.assertEqual(torch_models.run_loop(len(wanted) + 1), wanted)
+
+
 class Signatures020(signatures.Signatures):
     release = "0.2.0"
     part = "with_torch"
+
+
+class Signatures030(Signatures020):
+    release = "0.3.0"
 
 
 class ByKeyword(python_calls.Calls):
@@ -179,12 +228,19 @@ class ByPosition(ByKeyword):
 
 
 class Pickles020(unittest.TestCase):
+    release = "0.2.0"
+
     def test_objects_that_a_script_has_pickled_load(self):
-        path = pathlib.Path(__file__).parent / "0.2.0" / "files" / "pickled.pt"
+        path = support.RELEASES[self.release] / "files" / "pickled.pt"
         model, sampler, inner = torch.load(path, weights_only=False)
         self.assertEqual(model(torch.ones(2)).item(), 6)
         self.assertEqual(sorted(sampler), [0, 1, 2])
         self.assertEqual([group["lr"] for group in inner.param_groups], [0.5, 0.25])
+
+
+@unittest.skipIf(torch.__version__.startswith("1."), "PyTorch 2 wrote the file")
+class Pickles030(Pickles020):
+    release = "0.3.0"
 
 
 if __name__ == "__main__":
