@@ -1,0 +1,1 @@
+"""Measures how well the default mode trains small tasks of different kinds: script/suite."""
