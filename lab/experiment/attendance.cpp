@@ -4,12 +4,12 @@
 
 namespace moshpit {
 
-Attendance::Attendance(std::size_t peers, double failure_rate, FailureModel model)
+DeviceAttendance::DeviceAttendance(std::size_t peers, double failure_rate, FailureModel model)
     : failure_rate_(failure_rate), model_(model), absent_(peers, false) {
   MOSHPIT_ASSERT(failure_rate >= 0 && failure_rate <= 1);
 }
 
-void Attendance::draw(Random& random) {
+void DeviceAttendance::draw(Random& random) {
   absentees_ = 0;
   for (std::size_t peer = 0; peer < absent_.size(); ++peer) {
     absent_[peer] = random.chance(failure_rate_);
@@ -17,17 +17,17 @@ void Attendance::draw(Random& random) {
   }
 }
 
-std::span<PeerIndex> Attendance::assembled(std::span<PeerIndex> peers) const {
+std::span<PeerIndex> DeviceAttendance::assembled(std::span<PeerIndex> peers) const {
   return model_ == FailureModel::exclude ? present_first(peers) : peers;
 }
 
-std::span<PeerIndex> Attendance::participants(std::span<PeerIndex> group) const {
+std::span<PeerIndex> DeviceAttendance::participants(std::span<PeerIndex> group) const {
   const auto there = present_first(group);
   const bool is_void = model_ == FailureModel::group_fail && there.size() < group.size();
   return is_void ? group.first(0) : there;
 }
 
-std::span<PeerIndex> Attendance::present_first(std::span<PeerIndex> peers) const {
+std::span<PeerIndex> DeviceAttendance::present_first(std::span<PeerIndex> peers) const {
   if (everybody()) return peers;
   // Not std::stable_partition, which allocates, once for every group: only the order of the present
   // ones matters.

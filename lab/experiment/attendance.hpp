@@ -1,6 +1,6 @@
-// Attendance: who is there in a round. Each peer is absent with the same probability, independently
-// of the others and of its past: whoever missed a round is back in the next with the same chance as
-// everybody.
+// DeviceAttendance: who is there in a round. Each peer is absent with the same probability,
+// independently of the others and of its past: whoever missed a round is back in the next with the
+// same chance as everybody.
 //
 // A pure machine. The two failure models of the literature differ in what an absent peer does to
 // its group.
@@ -22,10 +22,10 @@ enum class FailureModel {
   group_fail,  // it fails in the middle of the round: nobody in the group averages
 };
 
-class Attendance {
+class DeviceAttendance {
  public:
   // Everybody is there until the first draw. Requires: 0 <= failure_rate <= 1.
-  Attendance(std::size_t peers, double failure_rate, FailureModel model);
+  DeviceAttendance(std::size_t peers, double failure_rate, FailureModel model);
 
   // A new round begins.
   void draw(Random& random);

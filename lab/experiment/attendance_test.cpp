@@ -19,14 +19,14 @@ struct Half {
     }
   }
 
-  Attendance attendance;
+  DeviceAttendance attendance;
   std::vector<PeerIndex> there;
   std::vector<PeerIndex> away;
 };
 
 TEST(Attendance, IsDrawnAnewInEachRoundWithTheRateAskedFor) {
   Random random(1);
-  Attendance attendance(1000, .1, FailureModel::exclude);
+  DeviceAttendance attendance(1000, .1, FailureModel::exclude);
   EXPECT_TRUE(attendance.everybody());
   int absent = 0;
   int twice = 0;
@@ -46,10 +46,10 @@ TEST(Attendance, IsDrawnAnewInEachRoundWithTheRateAskedFor) {
 
 TEST(Attendance, NobodyIsAbsentAtRateNoneAndEverybodyAtRateOne) {
   Random random(1);
-  Attendance full(100, 0, FailureModel::exclude);
+  DeviceAttendance full(100, 0, FailureModel::exclude);
   full.draw(random);
   EXPECT_TRUE(full.everybody());
-  Attendance empty(100, 1, FailureModel::exclude);
+  DeviceAttendance empty(100, 1, FailureModel::exclude);
   empty.draw(random);
   EXPECT_FALSE(empty.everybody());
   EXPECT_FALSE(empty.present(0));

@@ -37,7 +37,7 @@ class AveragingRun {
   Random absences_;
   Scalars values_;
   double initial_mean_;
-  Attendance attendance_;
+  DeviceAttendance attendance_;
   Method method_;
   std::uint32_t rounds_ = 0;
 };

@@ -19,7 +19,7 @@ using Scalars = std::vector<double>;
 // What a method of averaging is told when a round begins.
 struct Round {
   std::uint32_t number = 0;  // the first is 0
-  const Attendance& attendance;
+  const DeviceAttendance& attendance;
   Random& random;
 };
 

@@ -28,7 +28,7 @@ struct World {
   Random random{1};
   Scalars values;
   double initial_mean;
-  Attendance attendance;
+  DeviceAttendance attendance;
   std::uint32_t number = 0;
 };
 
