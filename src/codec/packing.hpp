@@ -1,0 +1,57 @@
+// The operations on a packed chunk (base/packed.hpp): pack() turns values into bits, reduce() turns
+// several peers' bits into those of their mean, and add_packed() applies bits to values. Pure, and
+// the same bits on every machine.
+//
+// A chunk is the 32-bit seed of its rotation, then each tensor's rotated values in the chunk's
+// codec, then a mask for each block in which only some values are zero: the block's 16-bit index,
+// and 128 bits that are set for those values. So a zero stays exactly zero.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/packed.hpp"
+#include "codec/by_tensor.hpp"
+
+namespace moshpit {
+
+// Where a chunk lies among the tensors, and its length.
+struct ChunkShape {
+  ChunkTensors tensors;
+  std::size_t elements = 0;
+};
+
+// The chunks of one vector.
+std::vector<ChunkShape> chunk_shapes(std::size_t elements, std::span<const std::size_t> starts);
+
+// Nothing if a value is not finite. Requires: has_scales(codec), and at most 65,536 values.
+std::optional<PackedChunk> pack(ChunkTensors tensors, std::span<const float> values, Codec codec,
+                                std::uint32_t seed);
+// A change of zero, which is as long as any other.
+Packed packed_zeros(std::span<const ChunkShape> shapes, Codec codec);
+
+// Whether foreign bytes are a packed chunk of this shape. If so, they unpack to finite values.
+bool is_packed(const ChunkShape& shape, Codec codec, ByteView bytes);
+
+// values += factor * chunk. Requires: is_packed().
+void add_packed(ChunkTensors tensors, const WeightedChunk& chunk, std::span<float> values);
+
+struct Reduction {
+  Codec codec = Codec::int1;
+  std::uint32_t seed = 0;
+  // What earlier reductions have left out of this chunk, or nothing. It is added to the sum, and
+  // replaced by what this one leaves out. Without it, the result is scaled up until it has no bias.
+  std::vector<float>* residual = nullptr;
+  // Rounding shortens the sum, and adds noise. The residual keeps all of the first, and this share
+  // of the second.
+  double noise_kept = 1;
+};
+
+// The packed sum of weight * chunk. A sum that is not finite counts as zero.
+PackedChunk reduce(const ChunkShape& shape, std::span<const WeightedChunk> chunks,
+                   const Reduction& how);
+
+}  // namespace moshpit
