@@ -26,6 +26,7 @@ from moshpit._state.optimizer_state import WrappedOptimizer, needing_sparse_grad
 from moshpit._state.parameters import Parameters
 from moshpit._state.parts import Parts
 from moshpit._state.pieces import whole_tensors
+from moshpit._state.second_moments import SecondMoments
 from moshpit._state.selection import Selection
 from moshpit._state.tensors import Vector, is_on_host, return_freed_memory
 from moshpit._state.weight_copies import WeightCopies
@@ -51,9 +52,11 @@ class TorchModel(TrainedModel):
     exactly. After that, each peer keeps its own.
 
     With average_moments=False the optimizer state always stays local, and Adam sends a third of the
-    bytes. Collective mode does not allow local state. Auto and outer mode never send
-    the optimizer state, so there the option lets peers use different optimizers, and keeps the
-    state out of checkpoints. With fragments, moshpit-sgd mode sends only the state of SGD.
+    bytes. Collective mode does not allow local state. Outer mode never sends the optimizer state.
+    Auto mode sends only a summary of the second moments of Adam, RMSprop and the like, now and
+    then: the means of their rows and columns. In these two modes the option also lets peers use
+    different optimizers, and keeps the state out of checkpoints. With fragments, moshpit-sgd mode
+    sends only the state of SGD.
 
     Frozen parameters are not sent, so fine-tuning with LoRA averages only the adapters. Freeze
     parameters before you create this object. A peer whose frozen weights differ from the run's is
@@ -279,6 +282,16 @@ class TorchModel(TrainedModel):
     def _end_training(self) -> None:
         self._parts.rounding_seed, self._watched_at = None, 0
 
+    @torch.no_grad()
+    def _read_second_moments(self) -> None:
+        self._summary.read(self._parameters())
+
+    @torch.no_grad()
+    def _write_second_moments(self) -> None:
+        self._copier.share(self._summary.flat)
+        self._summary.write(self._parameters())
+        self._parts.forget_only(self._vectors["optimizer_state"])
+
     # A Trainer calls the next methods if _is_on_device. trained_model.hpp has their rules.
 
     def _hold(self, is_held: bool) -> None:
@@ -378,6 +391,9 @@ class TorchModel(TrainedModel):
             codec = plan.codec if plan.mode == "moshpit-sgd" else plan.state_codec
             self._arrange_by_name(plan.layout, codec == "int8").begin()
             self._guards_statistics = True
+        shared = self._vectors["parameters"].entries if plan.mode == "auto" else []
+        self._summary = SecondMoments(self._wrapped, self._bus, shared, self._parameters())
+        self._second_moments = self._summary.array
         self._watch = FrozenWatch({name: one for name, one in self._named.frozen().items()
                                    if not self.layout or name not in self._named.also_averaged})
 

@@ -45,6 +45,7 @@ class WrappedOptimizer:
         self._stateless: set[Tensor] = set()  # as all parameters are in plain SGD
         self.why_local = ""  # the reason why peers cannot average the state, once survey() ran
         self.has_codes = False  # 8-bit state, whose mean is not the code of the mean
+        self.surveyed: dict[str, Entry] = {}  # all state by name, also if it cannot be saved
         self._is_storable = True
         self._seen = {name: (one, placement_of(one)) for name, one in trained.items()}
         for member in members_of(inner):
@@ -118,7 +119,8 @@ class WrappedOptimizer:
         if not any(hasattr(one, "is_paged") for one in state.values()):  # which is never freed
             for parameter in new:
                 self.inner.state.pop(parameter, None)
-        return [entry_for(OPTIMIZER, *item) for item in state.items() if self._is_storable]
+        self.surveyed = {name: entry_for(OPTIMIZER, name, one) for name, one in state.items()}
+        return list(self.surveyed.values()) if self._is_storable else []
 
     def store_numbers(self, trained: dict[str, Tensor], state: dict[str, Tensor]) -> None:
         """For a Python number, such as a step count, state() has returned only a copy."""
@@ -136,7 +138,9 @@ class WrappedOptimizer:
         new = {one: name for one, name in optimized.items()
                if not self.inner.state.get(one) and one not in self._stateless}
         if new:
-            self._create_state(new)
+            self.step_along_zeros(new)
+            for parameter, name in new.items():
+                self._check_new_state(parameter, name)
             self._stateless.update(one for one in new if not self.inner.state.get(one))
         return {f"{name}:{key}": tensor for parameter, name in optimized.items()
                 for key, tensor in self._state_of(parameter, name).items()}
@@ -202,8 +206,8 @@ class WrappedOptimizer:
                 self._keep_local(f"{key} of {name} is a {type(value).__name__}", False)
         return found
 
-    def _create_state(self, new: dict[Tensor, str]) -> None:
-        """Steps along zero gradients without weight decay, which moves nothing."""
+    def step_along_zeros(self, new: dict[Tensor, str]) -> None:
+        """Creates the state of these parameters. Without weight decay the step moves nothing."""
         gradients = {parameter: parameter.grad for parameter in self.parameters()}
         groups = self.inner.param_groups
         options = [dict(group) for group in groups]
@@ -230,8 +234,6 @@ class WrappedOptimizer:
             for group, before in zip(groups, options):
                 group.clear()
                 group.update(before)
-        for parameter, name in new.items():
-            self._check_new_state(parameter, name)
 
     def _check_new_state(self, parameter: Tensor, name: str) -> None:
         state = self.inner.state[parameter]

@@ -30,6 +30,9 @@ class Parts:
     def forget(self) -> None:
         self._current.clear()
 
+    def forget_only(self, vector: Vector) -> None:
+        self._current.pop(vector, None)
+
     def is_current(self, vector: Vector, values: range) -> bool:
         known = self._current.get(vector, range(0))
         return known.start <= values.start and values.stop <= known.stop

@@ -64,6 +64,12 @@ class Relay:
     def _settle_batches(self) -> Any:
         return self._call("_settle_batches")
 
+    def _read_second_moments(self) -> None:
+        self._call("_read_second_moments")
+
+    def _write_second_moments(self) -> None:
+        self._call("_write_second_moments")
+
     def _end_training(self) -> None:
         self._call("_end_training")
 
