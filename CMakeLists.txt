@@ -39,11 +39,12 @@ moshpit_floor(average LINKS moshpit_directory moshpit_match moshpit_reduce)
 moshpit_floor(checkpoint LINKS moshpit_wire moshpit_codec)
 moshpit_floor(transfer LINKS moshpit_directory moshpit_codec)
 moshpit_floor(peer LINKS moshpit_average moshpit_transfer)
-moshpit_floor(train LINKS moshpit_peer moshpit_checkpoint)
+moshpit_floor(train LINKS moshpit_peer moshpit_checkpoint FOLDERS auto)
 moshpit_floor(run LINKS moshpit_train)
 # What passes over a whole model while its training stands still.
 moshpit_vectorise(src/average/apply.cpp src/base/norms.cpp src/train/estimates.cpp src/train/outer_optimizer.cpp src/train/slow_momentum.cpp
-                  src/train/moshpit_sgd.cpp src/train/outer_steps.cpp src/train/shadow_model.cpp src/train/step_effect.cpp src/train/weighted_mean.cpp)
+                  src/train/moshpit_sgd.cpp src/train/outer_steps.cpp src/train/step_effect.cpp src/train/weighted_mean.cpp
+                  src/auto/own_change.cpp src/codec/packing.cpp)
 
 add_library(moshpit INTERFACE)
 add_library(moshpit::moshpit ALIAS moshpit)

@@ -45,13 +45,15 @@ function(moshpit_belongs_to_floors target)
   endforeach()
 endfunction()
 
-# moshpit_floor(name LINKS a b PRIVATE c d [PROTOS])
+# moshpit_floor(name LINKS a b PRIVATE c d [PROTOS] [FOLDERS e f])
 #   builds src/name/*.cpp (without *_test.cpp) into moshpit_name, and the tests beside them into name_test.
 #   LINKS are seen by whoever includes the floor's headers, PRIVATE are not. With PROTOS, *.proto files are compiled in.
+#   FOLDERS are further folders of src/ that belong to the same layer.
 function(moshpit_floor name)
-  cmake_parse_arguments(FLOOR "PROTOS" "" "LINKS;PRIVATE" ${ARGN})
+  cmake_parse_arguments(FLOOR "PROTOS" "" "LINKS;PRIVATE;FOLDERS" ${ARGN})
   set(folder ${PROJECT_SOURCE_DIR}/src/${name})
-  moshpit_sources(sources tests ${folder})
+  list(TRANSFORM FLOOR_FOLDERS PREPEND ${PROJECT_SOURCE_DIR}/src/)
+  moshpit_sources(sources tests ${folder} ${FLOOR_FOLDERS})
 
   if(sources)
     add_library(moshpit_${name} STATIC ${sources})

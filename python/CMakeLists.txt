@@ -58,11 +58,12 @@ foreach(name folder_faults page)
   moshpit_package_test(python_${name} processes test/${name}_test.py)
 endforeach()
 # The longest come first, so that no core is idle at the end.
-foreach(name examples fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
+foreach(name examples learning fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
              auto optimizer_invite torch_state torch_conventions transformers troubled_peers resume
-             data_position stopping framework_resume libraries numerics)
+             data_position stopping framework_resume libraries numerics second_moments)
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
 endforeach()
+moshpit_package_test(python_current_suite pytorch test/suite_test.py)
 # script/test sets MOSHPIT_TEST_DEVICE for --cuda. The fake device cannot run other libraries' kernels.
 foreach(name same_as_pytorch numerics device optimizer auto torch_state)
   moshpit_package_test(python_device_${name} pytorch test/${name}_test.py)

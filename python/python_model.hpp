@@ -24,6 +24,7 @@ class PythonModel {
         is_on_device_(py::getattr(model_, "_is_on_device", py::bool_(false)).cast<bool>()),
         hears_of_end_(py::hasattr(model_, "_end_training")) {
     for (std::size_t i = 0; i < parts_.size(); ++i) parts_[i] = array_of(part_names[i]);
+    moments_ = array_of("_second_moments");
   }
   PythonModel(const PythonModel&) = delete;
   PythonModel& operator=(const PythonModel&) = delete;
@@ -61,6 +62,12 @@ class PythonModel {
       trained.parameters_in_place = [this] { return locate_parameters(); };
     }
     if (is_on_device_) trained.device = device_callbacks();
+    if (moments_.size() > 0) {
+      trained.second_moments = {
+          {moments_.mutable_data(), static_cast<std::size_t>(moments_.size())},
+          [this] { call("_read_second_moments"); },
+          [this] { call("_write_second_moments"); }};
+    }
     return trained;
   }
 
@@ -83,7 +90,7 @@ class PythonModel {
 
   Array array_of(const char* name) const {
     // A model need not derive from TrainedModel, and may use this name for something else.
-    const bool is_optional = std::string_view(name) == "attachments";
+    const bool is_optional = std::string_view(name) == "attachments" || name[0] == '_';
     if (is_optional && !py::isinstance<py::array>(py::getattr(model_, name, py::none()))) {
       return Array(0);
     }
@@ -206,6 +213,7 @@ class PythonModel {
   bool is_on_device_;
   bool hears_of_end_;
   std::array<Array, part_names.size()> parts_;
+  Array moments_;
   std::string text_;  // what the latest call returned, if that was a string or bytes
   std::exception_ptr failure_;
   std::thread::id caller_;

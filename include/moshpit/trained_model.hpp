@@ -36,6 +36,15 @@ struct DeviceCallbacks {
   std::function<BadBatches()> settle_batches;
 };
 
+// A short summary of the second moments by which an optimizer such as Adam divides, for example the
+// mean of each row. The peers of an auto run average it now and then, weighted by their samples.
+// Without that, what only one peer has in its data may never be learnt.
+struct SecondMoments {
+  std::span<float> summary;     // in the same order at all peers; at most twice the parameters
+  std::function<void()> read;   // sets it
+  std::function<void()> write;  // moves the optimizer's moments towards it
+};
+
 // The spans stay valid and keep their lengths as long as the model is trained; all peers of a run
 // have the same lengths.
 struct TrainedModel {
@@ -99,6 +108,7 @@ struct TrainedModel {
   // With these, optimizer state that is not sent is fetched only for checkpoints. Requires:
   // fetches_ranges.
   std::optional<DeviceCallbacks> device = {};
+  std::optional<SecondMoments> second_moments = {};
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local

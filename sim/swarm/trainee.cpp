@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "train/auto_checkpoint.hpp"
+#include "auto/auto_checkpoint.hpp"
 #include "train/checkpoint_notes.hpp"
 
 namespace moshpit::sim {
@@ -43,12 +43,12 @@ void Trainee::make_training() {
   if (options_.plan.mode == TrainingMode::automatic) {
     auto_.emplace(participant_, options_.plan, study_,
                   [this](const StepReport& report) { step_settled(report, report.duration); });
-    training_ = &auto_->machine().training();
+    training_ = shared_state_of(auto_->training());
     return;
   }
-  training_ =
-      &inline_.emplace(options_.plan, study_.trained(), participant_.averager().steps_begun(),
-                       Training::Standing::level, loop_.now());
+  inline_.emplace(options_.plan, study_.trained(), participant_.averager().steps_begun(),
+                  Training::Standing::level, loop_.now());
+  training_ = shared_state_of(*inline_);
 }
 
 Task<> Trainee::join() {
@@ -69,7 +69,7 @@ Checkpoint Trainee::checkpoint() {
   const TrainedModel model = study_.trained();
   const RunPlan& plan = options_.plan;
   CheckpointSource source =
-      auto_ ? checkpoint_of(auto_->machine(), model, plan) : checkpoint_of(*training_, model, plan);
+      auto_ ? checkpoint_of(auto_->training(), model, plan) : checkpoint_of(*inline_, model, plan);
   source.head.plan = plan;
   source.head.step = training_->step_of_state();
   return collected(source);
@@ -108,7 +108,7 @@ Task<> Trainee::take_up() {
 void Trainee::take_up_from(const Result<RunState>& state) {
   const std::uint64_t steps = participant_.averager().steps_begun();
   if (!state) {
-    return training_->load_state(training_->state(), steps, Training::Standing::newcomer);
+    return training_->load_state(training_->state(), steps, Training::Standing::newcomer, 0);
   }
   training_->take_up(*state);
   if (training_->is_outside()) return;
@@ -129,8 +129,8 @@ Task<> Trainee::train() {
     add_batch(samples);
     co_await settle_where_it_must();
     // As Trainer::after_batch().
-    for (int tries = 0; tries < 2 && training_->is_due(run()); ++tries) {
-      begin_step(training_->begin(run()));
+    for (int tries = 0; tries < 2 && inline_->is_due(run()); ++tries) {
+      begin_step(inline_->begin(run()));
       co_await settle_where_it_must();
     }
   }
@@ -140,12 +140,12 @@ Task<double> Trainee::compute_batch() {
   const int parts = study_.parts();
   const Duration takes = study_.takes() / parts;
   double samples = 0;
-  const Duration away = training_->goes_on_within_batch() ? takes : takes * parts;
+  const Duration away = inline_->goes_on_within_batch() ? takes : takes * parts;
   for (int part = 1; part <= parts; ++part) {
-    if (part == 1 || training_->goes_on_within_batch()) participant_.averager().works_for(away);
+    if (part == 1 || inline_->goes_on_within_batch()) participant_.averager().works_for(away);
     co_await loop_.sleep_for(takes);
     samples += study_.work();
-    if (part < parts && training_->goes_on_within_batch()) go_on_within_batch();
+    if (part < parts && inline_->goes_on_within_batch()) go_on_within_batch();
   }
   co_return samples;
 }
@@ -153,18 +153,18 @@ Task<double> Trainee::compute_batch() {
 // As Trainer::within_batch().
 void Trainee::go_on_within_batch() {
   if (outcome_) settle();
-  if (training_->is_due(run())) begin_step(training_->begin(run()));
+  if (inline_->is_due(run())) begin_step(inline_->begin(run()));
 }
 
 void Trainee::add_batch(double samples) {
-  training_->add_batch(samples);
+  inline_->add_batch(samples);
   study_.batch_added();
   speed_.worked(samples, study_.takes());
-  participant_.note_work(training_->fresh_samples(), speed_.samples_per_second());
+  participant_.note_work(inline_->fresh_samples(), speed_.samples_per_second());
 }
 
 Task<> Trainee::settle_where_it_must() {
-  if (training_->must_wait()) co_await averaged_.wait();  // ends with its rounds
+  if (inline_->must_wait()) co_await averaged_.wait();  // ends with its rounds
   if (outcome_) settle();
 }
 
@@ -205,20 +205,20 @@ void Trainee::step_settled(const StepReport& report, Duration took) {
                              *HashedState::unless_stopped(std::move(parts), {}, {}),
                              training_->work(), training_->position());
   }
-  participant_.note_work(training_->fresh_samples(), speed_.samples_per_second());
+  if (inline_) participant_.note_work(inline_->fresh_samples(), speed_.samples_per_second());
   study_.settled(report, took);
 }
 
 Task<> Trainee::finish() {
-  if (auto_) auto_->machine().prepare_closing();
-  if (training_->is_under_way()) co_await settle_one();
+  if (auto_) auto_->training().prepare_closing();
+  if (inline_ && inline_->is_under_way()) co_await settle_one();
   if (training_->can_join_the_closing(run())) {
     const Time deadline = loop_.now() + joining_takes;
     co_await participant_.meet(options_.plan.steps, deadline);
     while (begin_closing()) co_await settle_one();
   }
   if (!training_->has_final_state()) co_await take_up_the_end();
-  if (auto_) auto_->machine().replace_model();
+  if (auto_) auto_->training().take_final_model();
 }
 
 Task<> Trainee::take_up_the_end() {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -12,8 +13,9 @@
 #include "moshpit/checkpoint.hpp"
 #include "peer/participant.hpp"
 #include "peer/progress_board.hpp"
-#include "sim/swarm/auto_trainee.hpp"
+#include "sim/swarm/simulated_host.hpp"
 #include "sim/world.hpp"
+#include "train/shared_state.hpp"
 #include "train/training.hpp"
 
 namespace moshpit::sim {
@@ -35,6 +37,8 @@ class Study {
   virtual void batch_added() {}
   // In auto mode, averages reach the model only here, and when the run ends.
   virtual void exchanged() {}
+  // Likewise: the CPU time of applying or packing so many values.
+  virtual Duration time_of_pass(std::size_t /*values*/) { return Duration{0}; }
   // It has been trained enough: the peer stops between two batches, whatever the run's plan says.
   virtual bool is_over() { return false; }
   // A step of the run is given all work done so far.
@@ -64,11 +68,13 @@ class Trainee {
   bool is_finished() const { return finished_; }
   bool trains() const { return training_ != nullptr; }
   // Requires: trains().
-  const Training& training() const { return *training_; }
+  const SharedState& shared() const { return *training_; }
+  // Requires: another mode than auto.
+  const Training& training() const { return *inline_; }
   std::vector<float> state() { return training_->state(); }
   Checkpoint checkpoint();
   // Requires: auto mode.
-  const AutoTraining& auto_training() const { return auto_->machine(); }
+  const AutoTraining& auto_training() const { return auto_->training(); }
   Duration waited() const { return auto_->waited(); }
   Participant& participant() { return participant_; }
 
@@ -104,10 +110,10 @@ class Trainee {
   Event begin_;
   Event averaged_;
   std::optional<Training> inline_;
-  std::optional<AutoTrainee> auto_;
-  Training* training_ = nullptr;        // of either
-  std::optional<StepOutcome> outcome_;  // of the step under way
-  Duration took_{0};                    // with the delay before it
+  std::optional<SimulatedHost> auto_;
+  std::unique_ptr<SharedState> training_;  // of either
+  std::optional<StepOutcome> outcome_;     // of the step under way
+  Duration took_{0};                       // with the delay before it
   WorkSpeed speed_;
   bool joined_ = false;
   bool finished_ = false;

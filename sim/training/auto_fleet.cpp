@@ -8,28 +8,42 @@ namespace moshpit::sim {
 
 class AutoFleet::Machine final : public Study {
  public:
-  Machine(std::uint64_t task, Random random, double speed)
-      : model(task, random.fork()), random_(random), speed_(speed) {}
+  Machine(const FleetOptions& options, std::size_t index, Random random)
+      : model(options.model ? options.model(random.fork())
+                            : std::make_unique<StudentModel>(options.seed, random.fork())),
+        random_(random),
+        speed_(options.speeds[index]),
+        pauses_a_step_(index > 0 ? options.pauses_a_step : 0),
+        time_of_a_value_(options.time_of_a_value) {}
 
-  TrainedModel trained() override { return model.trained(); }
+  TrainedModel trained() override { return model->trained(); }
   // Steps vary by a tenth, so that the peers do not stay in phase.
   Duration takes() override {
     return from_seconds(seconds(FleetOptions::local_step) / speed_ * (0.95 + 0.1 * random_.unit()));
   }
+  Duration pause() override {
+    const bool pauses = pauses_a_step_ > 0 && random_.chance(pauses_a_step_);
+    return pauses ? 50 * FleetOptions::local_step : Duration{0};
+  }
+  Duration time_of_pass(std::size_t values) override {
+    return time_of_a_value_ * static_cast<Duration::rep>(values);
+  }
   double work() override {
-    model.compute_gradients();
-    return StudentModel::batch_size;
+    model->compute_gradients();
+    return FleetModel::batch_size;
   }
   void settled(const StepReport& report, Duration) override {
     if (on_step) on_step(report);
   }
 
-  StudentModel model;
+  std::unique_ptr<FleetModel> model;
   std::function<void(const StepReport&)> on_step;
 
  private:
   Random random_;
   double speed_;
+  double pauses_a_step_;
+  Duration time_of_a_value_;
 };
 
 NetworkModel slow_links() {
@@ -40,8 +54,8 @@ NetworkModel slow_links() {
 }
 
 AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options.network) {
-  for (const double speed : options.speeds) {
-    machines_.push_back(std::make_unique<Machine>(options.seed, world_.random().fork(), speed));
+  for (std::size_t i = 0; i < options.speeds.size(); ++i) {
+    machines_.push_back(std::make_unique<Machine>(options, i, world_.random().fork()));
     if (options.on_step)
       machines_.back()->on_step = std::bind_front(options.on_step, trainees_.size());
     TraineeOptions own;
@@ -80,6 +94,6 @@ bool AutoFleet::finish() {
                           world_.now() + std::chrono::hours(1));
 }
 
-const StudentModel& AutoFleet::model(std::size_t index) const { return machines_[index]->model; }
+const FleetModel& AutoFleet::model(std::size_t index) const { return *machines_[index]->model; }
 
 }  // namespace moshpit::sim

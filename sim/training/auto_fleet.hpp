@@ -1,4 +1,4 @@
-// AutoFleet: simulated peers that train StudentModels in auto mode.
+// AutoFleet: simulated peers that train in auto mode.
 #pragma once
 
 #include <chrono>
@@ -23,6 +23,9 @@ struct FleetOptions {
   double speed_of_last_link = 1;
   std::uint32_t largest_group = 16;
   std::function<void(std::size_t peer, const StepReport&)> on_step{};
+  Duration time_of_a_value{0};  // in a pass over the model
+  double pauses_a_step = 0;     // the chance that a peer but the first stops for 50 steps
+  std::function<std::unique_ptr<FleetModel>(Random data)> model{};  // without it, a StudentModel
 };
 
 // 100 Mbit/s and a round trip of 50 ms. Frames weigh so much that a period in int1 takes about as
@@ -44,7 +47,7 @@ class AutoFleet {
 
   World& world() { return world_; }
   Trainee& peer(std::size_t index) { return *trainees_[index]; }
-  const StudentModel& model(std::size_t index) const;
+  const FleetModel& model(std::size_t index) const;
 
  private:
   class Machine;

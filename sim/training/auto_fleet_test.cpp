@@ -19,7 +19,7 @@ TEST(AutoFleet, NobodyWaitsAndTheFastestPeerCountsTheSteps) {
   AutoFleet fleet({.speeds = {1, 0.5, 0.25, 0.05}, .network = slow_links()});
   fleet.run_for(50 * FleetOptions::local_step);
   EXPECT_GE(fleet.peer(0).auto_training().local_steps(), 49U);
-  EXPECT_GE(fleet.peer(3).training().position(), 47U);
+  EXPECT_GE(fleet.peer(3).shared().position(), 47U);
   EXPECT_LT(cadence_of(fleet).period_in_steps(), 6);
   ASSERT_TRUE(fleet.finish());
   EXPECT_EQ(fleet.peer(0).auto_training().local_steps(), 100U);
@@ -31,7 +31,7 @@ TEST(AutoFleet, NobodyWaitsAndTheFastestPeerCountsTheSteps) {
 TEST(AutoFleet, StepsThatRunSideBySideCountOnce) {
   AutoFleet fleet({.speeds = {1, 0.9, 0.8, 0.7}, .network = {.latency_max = 1ms}});
   fleet.run_for(10s);
-  EXPECT_LE(fleet.peer(0).training().position(), fleet.peer(0).auto_training().local_steps() + 1);
+  EXPECT_LE(fleet.peer(0).shared().position(), fleet.peer(0).auto_training().local_steps() + 1);
 }
 
 TEST(AutoFleet, AllPeersFollowLinksThatChange) {
@@ -57,9 +57,9 @@ TEST(AutoFleet, AllPeersFollowLinksThatChange) {
 TEST(AutoFleet, RoundsOverlapOnALongWay) {
   AutoFleet fleet({.network = {.latency_min = 100ms, .latency_max = 100ms}});
   fleet.run_for(3s);
-  const std::uint64_t before = fleet.peer(0).training().steps_begun();
+  const std::uint64_t before = fleet.peer(0).shared().steps_begun();
   fleet.run_for(30 * 300ms);
-  EXPECT_GE(fleet.peer(0).training().steps_begun() - before, 55U);
+  EXPECT_GE(fleet.peer(0).shared().steps_begun() - before, 55U);
   ASSERT_TRUE(fleet.finish());
   EXPECT_TRUE(fleet.model(3).parameters() == fleet.model(0).parameters());
 }

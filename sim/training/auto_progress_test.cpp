@@ -1,13 +1,18 @@
-// Auto mode loses none of the peers' work.
+// Auto mode loses none of the peers' work, and keeps to its shares of the time and the bytes.
 #include <gtest/gtest.h>
+#include <memory>
 
+#include "auto/auto_training.hpp"
+#include "sim/training/auto_fleet.hpp"
+#include "sim/training/convex_model.hpp"
 #include "sim/training/probe_model.hpp"
 #include "sim/training/training_trial.hpp"
-#include "test/support/training_test_model.hpp"
-#include "train/auto_training.hpp"
+#include "wire/chunk.hpp"
 
 namespace moshpit::sim {
 namespace {
+
+using namespace std::chrono_literals;
 
 TEST(AutoProgress, LateAveragesDoNotLowerTheLearningRate) {
   TrialPlan plan = TrialPlan::draw(2, {.peers = 4, .is_auto = true});
@@ -20,18 +25,72 @@ TEST(AutoProgress, LateAveragesDoNotLowerTheLearningRate) {
   EXPECT_LE(learnt, 1.2);
 }
 
-TEST(AutoProgress, AFragmentWithoutNewWorkHasAWeightForItsLastResidual) {
+TEST(AutoProgress, AFragmentWithoutNewWorkHasAWeightForWhatPackingHasLeft) {
   ProbeModel model(Random(1));
   RunPlan plan = plan_for(model.trained(), TrainingMode::automatic);
   plan.steps = steps_for(plan, 1);
-  AutoTraining machine(plan, model.trained(), 0, {});
-  machine.add_batch(8, {});
-  machine.exchange_all();
-  machine.settle(alone(machine.begin({})), {});
-  machine.prepare_closing();
-  const StepRequest last = machine.training().begin_closing({}).value();
+  AutoTraining training(plan, model.trained(), 0, 1);
+  training.add_batch(8, {});
+  training.prepare_closing();
+  const StepRequest last = training.begin_closing({}).value();
   EXPECT_EQ(last.fragment, 0U);
   EXPECT_EQ(last.weight, 8);
+}
+
+// Applying and packing the 16,384 values takes 0.1 s, which is half of a local step.
+TEST(AutoProgress, CpuTimeSetsThePeriodOnFastLinks) {
+  AutoFleet fleet({.steps = 1000, .network = {.latency_max = 1ms}, .time_of_a_value = 3us});
+  fleet.run_for(10s);
+  const std::uint64_t before = fleet.peer(0).auto_training().local_steps();
+  fleet.run_for(100 * FleetOptions::local_step);
+  EXPECT_EQ(fleet.peer(0).auto_training().cadence().value().limit, CadenceLimit::cpu);
+  EXPECT_GE(fleet.peer(0).auto_training().local_steps() - before, 85U);
+  EXPECT_LE(fleet.peer(0).auto_training().local_steps() - before, 92U);
+}
+
+FleetOptions with_adam() {
+  FleetOptions options{.steps = 10'000, .network = slow_links()};
+  options.network.bulk_weight = 700;
+  options.model = [](Random data) {
+    return std::make_unique<ConvexModel>(ConvexProblem{ConvexProblem::Optimizer::adam}, data);
+  };
+  return options;
+}
+
+int moments_written(AutoFleet& fleet, std::size_t peer) {
+  return static_cast<const ConvexModel&>(fleet.model(peer)).moments_written();  // NOLINT: no RTTI
+}
+
+TEST(AutoProgress, SecondMomentsAreSharedForATenthOfTheBytes) {
+  AutoFleet fleet(with_adam());
+  fleet.run_for(10s);
+  const int before = moments_written(fleet, 3);
+  double of_moments = 0;
+  double of_changes = 0;
+  fleet.world().on_delivery([&](Time, const Host&, const Host&, ByteView frame) {
+    const auto chunk = decode_chunk(frame);
+    if (!chunk) return;
+    (chunk->header.codec == Codec::bf16 ? of_moments : of_changes) +=
+        static_cast<double>(frame.size());
+  });
+  fleet.run_for(60s);
+  EXPECT_GE(moments_written(fleet, 3) - before, 3);
+  EXPECT_LE(of_moments, of_changes / 10);
+}
+
+TEST(AutoProgress, ANewcomerGetsTheSecondMomentsAtOnce) {
+  AutoFleet fleet(with_adam());
+  fleet.run_for(10s);
+  const auto after_a_share = [&](std::size_t peer) {
+    const int before = moments_written(fleet, peer);
+    fleet.world().run_until([&] { return moments_written(fleet, peer) > before; },
+                            fleet.world().now() + 60s);
+    return fleet.world().now();
+  };
+  const Time first = after_a_share(0);
+  const Time second = after_a_share(0);
+  fleet.replace(3);
+  EXPECT_LT(after_a_share(3) - second, (second - first) * 2 / 3);
 }
 
 }  // namespace

@@ -26,11 +26,15 @@ class ProbeModel {
   // feedback can send it. Without a codec the ratio stays exact, because it is a power of two.
   static constexpr std::size_t trickle = 1;
   static constexpr float trickle_ratio = 1.0F / 16;
+  // One bit sends only the larger value of a tensor of two, so in auto mode a half will do.
+  static constexpr float trickle_ratio_in(TrainingMode mode) {
+    return mode == TrainingMode::automatic ? 0.5F : trickle_ratio;
+  }
   static constexpr std::size_t canary = block;
   static constexpr std::array learnt{2 * block, 2 * block + 1, 3 * block,
                                      4 * block, 4 * block + 1, 4 * block + 2};
 
-  // With one bit a value no zero stays zero, so each role is a tensor of its own.
+  // Rounding errors spread within a tensor, so each role is a tensor of its own.
   static constexpr const char* layout =
       "parameter counter [2] real\nparameter a [62] real\nparameter canary [1] real\n"
       "parameter b [63] real\nparameter learnt1 [2] real\nparameter c [62] real\n"
@@ -40,8 +44,8 @@ class ProbeModel {
   // In batches. The counter moves so little that it does not show in the norm of an update.
   static double counted(const Parameters& parameters) { return parameters[counter] / count_unit; }
   // How many batches the trickle is behind its share of the counter.
-  static double unsent(const Parameters& parameters) {
-    return (double{trickle_ratio * parameters[counter]} - parameters[trickle]) / count_unit;
+  static double unsent(const Parameters& parameters, float ratio) {
+    return (double{ratio * parameters[counter]} - parameters[trickle]) / count_unit;
   }
 
   // With padding, all roles lie in the first fragment, and each fragment has several chunks.
@@ -59,9 +63,9 @@ class ProbeModel {
   }
 
   // The optimizer step that takes these gradients adds `batches` to the counter.
-  void compute_gradients(double batches) {
+  void compute_gradients(double batches, float ratio = trickle_ratio) {
     gradients_[counter] = static_cast<float>(-batches * count_unit / learning_rate);
-    gradients_[trickle] = trickle_ratio * gradients_[counter];
+    gradients_[trickle] = ratio * gradients_[counter];
     gradients_[canary] = 0;
     for (const std::size_t i : learnt) {
       gradients_[i] = parameters_[i] - targets_[i] + static_cast<float>(random_.normal());

@@ -95,7 +95,7 @@ TEST_F(Rejoining, ASlowLinkSetsNoPaceAndGetsTheFinalModel) {
 TEST_F(Rejoining, AFollowerReturnsWhenItsLinkHasRecovered) {
   start();
   fleet->world().clog(fleet->world().host(3), 16);
-  ASSERT_TRUE(fleet->world().run_until([this] { return fleet->peer(3).training().is_outside(); },
+  ASSERT_TRUE(fleet->world().run_until([this] { return fleet->peer(3).shared().is_outside(); },
                                        fleet->world().now() + 60s));
   fleet->run_for(5s);
   fleet->world().heal();

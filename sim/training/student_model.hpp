@@ -6,24 +6,21 @@
 #include <vector>
 
 #include "base/random.hpp"
-#include "moshpit/trained_model.hpp"
+#include "sim/training/fleet_model.hpp"
 
 namespace moshpit::sim {
 
-class StudentModel {
+class StudentModel final : public FleetModel {
  public:
-  static constexpr int batch_size = 4;
-
   // Models with one `task` have the same teacher and the same first weights.
   StudentModel(std::uint64_t task, Random data);
 
-  TrainedModel trained();
-  void compute_gradients();
+  TrainedModel trained() override;
+  void compute_gradients() override;
   // The mean squared distance to the teacher on fixed inputs, without noise.
-  double validation_loss() const { return validation_loss(parameters_); }
-  // The same for other weights.
-  double validation_loss(const std::vector<float>& weights) const;
-  const std::vector<float>& parameters() const { return parameters_; }
+  double validation_loss(const std::vector<float>& weights) const override;
+  using FleetModel::validation_loss;
+  const std::vector<float>& parameters() const override { return parameters_; }
 
  private:
   void step();

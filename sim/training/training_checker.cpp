@@ -4,7 +4,6 @@
 #include <array>
 #include <cmath>
 #include <fmt/format.h>
-#include <numbers>
 #include <utility>
 
 #include "codec/codec.hpp"
@@ -37,11 +36,11 @@ double error_of_a_round(Codec codec) { return 2 * encoding_error(codec, 1, 1); }
 // weighted. A block's largest value is at most the member's part of the counter's move, of the
 // residuals that the step leaves, and of those that it finds: R <= error * (moved + 2 R).
 //
-// Auto mode may use one bit. It loses at most 1 / sqrt(2) of a tensor of two values, so a residual
-// is at most k = 1 + sqrt(2) times its input. The mean's input is 1 + 2 k times the move.
+// Auto mode may use one bit, which sends the larger of the two values and keeps the other. So a
+// peer keeps at most one move, and an owner about as much. Without error feedback, half a move is
+// lost in every step.
 double largest_residual(const RunPlan& run, double moved) {
-  constexpr double k = 1 + std::numbers::sqrt2;
-  if (run.mode == TrainingMode::automatic) return (k + k * (1 + 2 * k)) * moved;
+  if (run.mode == TrainingMode::automatic) return 2 * moved;
   const double error = error_of_a_round(run.codec);
   return error * moved / (1 - 2 * error);
 }
@@ -230,12 +229,18 @@ void TrainingChecker::check_error_feedback() {
       unsent = 0;
       continue;
     }
-    const auto weighted_change = [&](auto measure) {
-      return visit->weight * (measure(visit->shared.value()) - measure(before->shared.value()));
+    // The residuals of auto mode are parts of the mean, whatever its weight.
+    const auto weight_of = [&](const Visit& one) {
+      return plan_.run.mode == TrainingMode::automatic ? 1 : one.weight;
     };
-    unsent += weighted_change(ProbeModel::unsent);
-    const auto least = static_cast<double>(plan_.peers * plan_.run.period);
-    moved = std::max({moved, weighted_change(ProbeModel::counted), before->weight * least});
+    const auto weighted_change = [&](auto measure) {
+      return weight_of(*visit) * (measure(visit->shared.value()) - measure(before->shared.value()));
+    };
+    unsent +=
+        weighted_change([ratio = ProbeModel::trickle_ratio_in(plan_.run.mode)](
+                            const Parameters& one) { return ProbeModel::unsent(one, ratio); });
+    const double least = batches_of_a_step();
+    moved = std::max({moved, weighted_change(ProbeModel::counted), weight_of(*before) * least});
     if (plan_.run.codec != Codec::fp32) ++steps_summed_;
     const double granted = 2 * largest_residual(plan_.run, moved);
     if (std::abs(unsent) <= granted) continue;

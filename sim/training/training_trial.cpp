@@ -33,6 +33,7 @@ class Device final : public Study {
   TrainedModel trained() override { return model_.trained(); }
   Duration takes() override { return takes_; }
   Duration pause() override;
+  Duration time_of_pass(std::size_t values) override;
   double work() override;
   void batch_added() override {
     latest_ = model_.parameters();
@@ -101,6 +102,11 @@ Duration Device::pause() {
   return fault != nullptr ? fault->begins + fault->lasts - trial_.now() : 0s;
 }
 
+// A pass over the whole model takes 10 ms.
+Duration Device::time_of_pass(std::size_t values) {
+  return Duration{10ms} * static_cast<Duration::rep>(values) / std::ssize(trained().parameters);
+}
+
 void Device::save_and_forget() {
   checkpoint = trainee->checkpoint();
   batch_added();
@@ -113,8 +119,9 @@ double Device::work() {
   const TrialPlan& plan = trial_.plan;
   if (std::exchange(resumes_, false)) exchanged();
   const bool is_collective = plan.run.mode == TrainingMode::collective;
-  model_.compute_gradients(is_collective ? static_cast<double>(plan.peers * plan.run.period)
-                                         : trial_.company_of(index_));
+  model_.compute_gradients(
+      is_collective ? static_cast<double>(plan.peers * plan.run.period) : trial_.company_of(index_),
+      ProbeModel::trickle_ratio_in(plan.run.mode));
   spoil_batch();
   return samples_of_a_batch;
 }
@@ -148,7 +155,10 @@ void Device::settled(const StepReport& report, Duration) {
   TrainingChecker::Settled settled{trial_.now(), latest_, model_.parameters(), std::nullopt};
   const RunPlan& run = trial_.plan.run;
   if (run.mode != TrainingMode::moshpit_sgd || run.overlap == 0) {
-    const Range range = trainee->training().parameters_in(fragment_at(run, report.step));
+    const std::uint32_t fragment = fragment_at(run, report.step);
+    const Range range = run.mode == TrainingMode::automatic
+                            ? share_of(run, trainee->shared().plan().changes, fragment)
+                            : trainee->training().parameters_in(fragment);
     const std::vector<float> state = trainee->state();
     settled.shared.emplace();
     for (std::size_t i = range.begin; i < std::min(range.end, latest_.size()); ++i) {
@@ -263,7 +273,7 @@ bool Trial::collect_ends() {
     if (trainee == nullptr) continue;
     all_ended = all_ended && trainee->is_finished();
     if (!trainee->is_finished()) continue;
-    const bool succeeded = trainee->training().has_final_state();
+    const bool succeeded = trainee->shared().has_final_state();
     checker.finished(peer, succeeded ? std::optional(devices_[peer]->parameters()) : std::nullopt);
     if (plan.others_leave && !devices_[peer]->trainee->participant().serves_late_peer()) kill(peer);
   }

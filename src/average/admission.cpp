@@ -39,6 +39,23 @@ std::optional<Tempo> common_tempo(const std::vector<Provenance>& members) {
     common->costs.has_company = common->costs.has_company || members.size() > 1;
     common->codec = std::ranges::min(common->codec, member.tempo->codec, {}, bits_per_value);
     common->position = std::max(common->position, member.tempo->position);
+    common->moments = std::max(common->moments, member.tempo->moments);
+    common->lacks_moments = common->lacks_moments || member.tempo->lacks_moments;
+    common->delays_moments = common->delays_moments || member.tempo->delays_moments;
+  }
+  return common;
+}
+
+Stride common_stride(const std::vector<Provenance>& members, const GroupVerdict& verdict) {
+  const auto weight_of = [&](std::size_t i) {
+    return members[i].weight * verdict.members[i].factor;
+  };
+  double total = 0;
+  for (std::size_t i = 0; i < members.size(); ++i) total += weight_of(i);
+  Stride common;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const std::optional<Tempo>& tempo = members[i].tempo;
+    if (tempo && weight_of(i) > 0) common.add(tempo->stride, weight_of(i) / total);
   }
   return common;
 }
@@ -63,7 +80,7 @@ TrainingWarning settings_warning(const std::string& peer, const std::string& the
   return {"settings",
           fmt::format("{} made the same optimizer step with other settings: '{}' there, '{}' here. "
                       "All peers of a collective run need the same learning rate: compute it from "
-                      "the trainer's progress, not with a scheduler that counts local batches.",
+                      "the trainer's stride, not with a scheduler that counts local batches.",
                       peer, theirs, ours)};
 }
 
@@ -72,7 +89,8 @@ TrainingWarning settings_warning(const std::string& peer, const std::string& the
 Admission::Admission(const StepRequest& request, double outlier_factor, double weight_limit)
     : submission_(*request.submission),
       rules_{request.what, outlier_factor},
-      weight_limit_(weight_limit) {
+      weight_limit_(weight_limit),
+      own_weight_(request.weight) {
   review_.provenance = submission_.provenance;
   review_.provenance.weight = request.weight;
 }
@@ -102,27 +120,17 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   only_buffers_ = false;
   if (rules_.what == Averaged::change) compare_replicas(group);
   if (group != nullptr && !group_for_state_) share_buffers(*group);
+  share_moments(group);
   note_warnings(group);
 }
 
 void Admission::follow_tempo(const Group* group, WeightedVector& vector) {
-  const std::optional<Tempo>& tempo = review_.provenance.tempo = common_tempo(members_);
-  if (!submission_.is_auto_change) return;
-  carry_residuals(vector);
+  std::optional<Tempo>& tempo = review_.provenance.tempo = common_tempo(members_);
+  if (submission_.change.empty()) return;
   share_weight_by_digit(group, vector);
-  if (group == nullptr || !tempo) return;
-  vector.results.resize(vector.weights.size());
-  is_narrowest_ = has_least_bandwidth(*group);
-}
-
-// A residual is a part of the model's movement, whatever the weights were. With its old weight,
-// that of a long period would be multiplied in the short one that follows.
-void Admission::carry_residuals(WeightedVector& vector) const {
-  double total = 0;
-  for (std::size_t i = 0; i < members_.size(); ++i) {
-    total += members_[i].weight * verdict_.members[i].factor;
-  }
-  std::ranges::fill(vector.residual_weights, total / static_cast<double>(members_.size()));
+  if (!tempo) return;
+  tempo->stride = common_stride(members_, verdict_);
+  is_narrowest_ = group != nullptr && has_least_bandwidth(*group);
 }
 
 // Each group of the next round must get the same weight from this one, however many of its members
@@ -184,6 +192,26 @@ void Admission::share_buffers(const Group& group) {
   if (only_buffers_) group_for_state_ = group;
 }
 
+// All members must come to that round, and so must have understood the notes.
+void Admission::share_moments(const Group* group) {
+  const std::optional<Tempo>& tempo = review_.provenance.tempo;
+  const bool is_due = group != nullptr && tempo && tempo->moments > 0 && !tempo->delays_moments &&
+                      std::ranges::all_of(members_, [](auto& one) { return !!one.tempo; });
+  group_for_moments_ = is_due ? std::optional(*group) : std::nullopt;
+}
+
+// A summary is at most a little longer than the parameters, whatever a member claims.
+WeightedVector Admission::moments_to_give(std::size_t parameters) const {
+  const std::size_t length =
+      std::min<std::size_t>(review_.provenance.tempo.value_or(Tempo()).moments, 2 * parameters);
+  if (submission_.moments.size() != length) return {std::vector<float>(length), 0};
+  return {submission_.moments, review_.is_outlier ? 0 : own_weight_};
+}
+
+void Admission::moments_averaged(const RoundReport& report, Values moments) {
+  if (all_were_averaged(report)) review_.moments = std::move(moments);
+}
+
 void Admission::note_warnings(const Group* group) {
   const std::string& ours = members_[self_].optimizer_settings;
   for (std::size_t i = 0; i < members_.size(); ++i) {
@@ -201,7 +229,7 @@ void Admission::note_warnings(const Group* group) {
 
 void Admission::round_ended(const RoundReport& report) {
   // The members of a round that lost somebody may not all come to another one.
-  if (report.view.count() != members_.size()) group_for_state_.reset();
+  if (report.view.count() != members_.size()) group_for_state_ = group_for_moments_ = std::nullopt;
   const auto mean = std::ranges::find_if(report.chunks, &ChunkReport::averaged);
   // Further rounds mix the same peers again.
   const bool meets_others = rounds_++ < rules_.grid_dimensions;
@@ -251,7 +279,7 @@ WeightedVector Admission::state_to_give(std::size_t elements) const {
   const Values& given = only_buffers_ ? submission_.buffers : submission_.state;
   if (given.empty()) return {std::vector<float>(elements), 0};
   const double weight = verdict_.members[self_].gives_state ? 1 : 0;
-  const bool lacks_buffers = submission_.is_auto_change && !submission_.buffers.empty();
+  const bool lacks_buffers = !submission_.change.empty() && !submission_.buffers.empty();
   if (only_buffers_ || !lacks_buffers) return {given, weight};
   const auto with_buffers = [&](std::span<float> out) {
     std::ranges::copy(submission_.buffers, std::ranges::copy(given, out.begin()).out);

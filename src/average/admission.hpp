@@ -24,9 +24,9 @@ class Admission final : public Reviewer {
   Bytes note() const override;
   void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;
   std::optional<Codec> codec() const override;
-  bool needs_group_again() const override { return group_for_state_.has_value(); }
+  bool needs_group_again() const override { return group_for_state_ || group_for_moments_; }
   void round_ended(const RoundReport& report) override;
-  void keep_results(std::vector<SharedBytes> results) override { results_ = std::move(results); }
+  void keep_mean(Packed mean) override { review_.mean = std::move(mean); }
 
   // After the last round: its group, if replicas differ there and a member brought a good state.
   // All members then average state_to_give(), and tell state_averaged() of the result. At a check
@@ -34,22 +34,25 @@ class Admission final : public Reviewer {
   const std::optional<Group>& group_for_state() const { return group_for_state_; }
   WeightedVector state_to_give(std::size_t elements) const;
   void state_averaged(const RoundReport& report, Values state);
+  // After that, the same for second moments, once every member that has weight has brought its own.
+  const std::optional<Group>& group_for_moments() const { return group_for_moments_; }
+  WeightedVector moments_to_give(std::size_t parameters) const;
+  void moments_averaged(const RoundReport& report, Values moments);
 
   Review review() const;
   // Of a change in auto mode.
-  std::vector<SharedBytes> take_results() { return std::move(results_); }
   bool is_narrowest() const { return is_narrowest_; }  // in the last group
   bool was_repaired() const;
 
  private:
   void note_warnings(const Group* group);
   void follow_tempo(const Group* group, WeightedVector& vector);
-  void carry_residuals(WeightedVector& vector) const;
   void share_weight_by_digit(const Group* group, WeightedVector& vector);
   void compare_replicas(const Group* group);
   bool is_repair_due(bool all_agree) const;
   bool is_common_check() const;
   void share_buffers(const Group& group);
+  void share_moments(const Group* group);
   void become_mean(const RoundReport& report);
   double work_in(const RoundReport& report) const;
 
@@ -58,17 +61,18 @@ class Admission final : public Reviewer {
   Review review_;            // its provenance is that of the vector as it is now
   double contributors_ = 1;  // about so many peers are in the vector
   double weight_limit_;
+  double own_weight_;
   double members_per_digit_ = 1;  // in the previous group
   double with_own_digit_ = 1;
   std::uint32_t rounds_ = 0;
-  std::vector<SharedBytes> results_;
   // Of the latest round.
   bool is_narrowest_ = false;
   std::vector<Provenance> members_;
   std::size_t self_ = 0;
   GroupVerdict verdict_;
   std::optional<Group> group_for_state_;
-  bool only_buffers_ = false;  // are averaged in that group
+  std::optional<Group> group_for_moments_;
+  bool only_buffers_ = false;  // are averaged in the group for the state
 };
 
 }  // namespace moshpit

@@ -10,7 +10,6 @@ namespace {
 // The vector of the first of two members, after their group has formed.
 WeightedVector admitted(const Submission& own, const Provenance& other, WeightedVector vector) {
   StepRequest request;
-  request.what = own.is_auto_change ? Averaged::change : Averaged::state;
   request.weight = vector.weights[0];
   request.submission = std::make_shared<const Submission>(own);
   Admission admission(request, 0);
@@ -19,17 +18,6 @@ WeightedVector admitted(const Submission& own, const Provenance& other, Weighted
   group.notes = {admission.note(), encode(other)};
   admission.group_formed(&group, Grid::create(2, 1).value(), vector);
   return vector;
-}
-
-TEST(Admission, TheResidualOfALongPeriodIsNotMultipliedInAShortOne) {
-  Submission own;
-  own.is_auto_change = true;
-  Provenance other;
-  other.weight = 8;
-  WeightedVector vector(Values{1.0F}, 8);
-  vector.residuals = Values{0.5F};
-  vector.residual_weights = {80};
-  EXPECT_EQ(admitted(own, other, vector).residual_factor(0), 1);
 }
 
 TEST(Admission, AnUntrainedStateWeighsAlmostNothingBesideAResumedOne) {

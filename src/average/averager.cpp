@@ -8,6 +8,8 @@
 #include "average/outcome.hpp"
 #include "base/assert.hpp"
 #include "base/hash.hpp"
+#include "base/provenance.hpp"
+#include "base/random.hpp"
 #include "codec/codec.hpp"
 #include "reduce/agreement.hpp"
 #include "reduce/partition.hpp"
@@ -15,21 +17,25 @@
 namespace moshpit {
 namespace {
 
-StepOutcome outcome_of(StepReport report, WeightedVector vector) {
-  const ChunkLayout layout(vector.values.size());
+StepOutcome outcome_of(StepReport report, WeightedVector vector, Reviewer* reviewer) {
+  const ChunkLayout layout(vector.size());
   StepOutcome outcome;
   outcome.chunk_elements = layout.chunk_elements();
   for (std::size_t chunk = 0; chunk < layout.count(); ++chunk) {
     outcome.chunks.push_back(outcome_of_chunk(report, chunk));
+    const bool lacks_mean = !vector.packed.empty() && outcome.chunks.back() == ChunkOutcome::kept;
+    if (lacks_mean) vector.packed.chunks[chunk] = {};
   }
+  if (reviewer) reviewer->keep_mean(std::move(vector.packed));
   outcome.values = std::move(vector.values);
   outcome.report = std::move(report);
   return outcome;
 }
 
-// On a full grid, the groups of a later round have equal inputs. With a few bits a value, their own
-// residuals would make their results differ by as much as the step moves the model.
-bool sets_residuals_aside(const Reviewer* reviewer) { return reviewer && reviewer->codec(); }
+// All groups of a grid have the same one, so that equal contributions give them equal means.
+std::uint32_t rotation_seed_of(RoundTime time) {
+  return static_cast<std::uint32_t>(Random(time.step * rounds_limit + time.round).next());
+}
 
 }  // namespace
 
@@ -72,15 +78,14 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
     const RoundTime time{report.step, i};
     auto round_report = co_await round(time, vector);
     report.rounds.push_back(std::move(round_report));
-    if (sets_residuals_aside(reviewer)) travel.debts[request.fragment].set_aside(vector);
     if (request.keep_each_round) kept.push_back(vector.values);
   }
-  if (reviewer) reviewer->keep_results(std::move(vector.results));
   if (clock_ == report.step) co_await conclude_step(request.unhurried);
   leave();
   report.duration = network_.loop().now() - began;
   if (travel.codec != Codec::fp32) travel.debts[request.fragment].take_back(vector);
-  StepOutcome outcome = outcome_of(std::move(report), std::move(vector));
+  travel.owner_residuals[request.fragment] = std::move(vector.owner_residuals);
+  StepOutcome outcome = outcome_of(std::move(report), std::move(vector), reviewer);
   outcome.values_after_round = std::move(kept);
   co_return outcome;
 }
@@ -132,17 +137,30 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
   const bool has_content = request.content != 0 && request.weight > 0;
   content_ = has_content ? request.content ^ std::bit_cast<std::uint64_t>(request.weight) : 0;
   all_reduce_.use(travel.codec);
-  const std::size_t elements = request.values.size();
-  vector_bytes_ = encoded_size(travel.codec, elements);
+  const bool is_packed = request.submission && !request.submission->change.empty();
+  WeightedVector vector = is_packed ? packed_vector(request, travel)
+                                    : WeightedVector(std::move(request.values), request.weight);
+  vector_bytes_ = encoded_size(travel.codec, vector.size());
   // On a grid of one dimension all others were in the group that this peer comes from, if any.
   const bool one_group = encounters_.peers() && key_grid().dimensions() == 1;
   patience_.step_begins(vector_bytes_,
                         one_group ? Duration::max() : step_began_ - last_round_began_);
-  WeightedVector vector(std::move(request.values), request.weight);
   if (request.fragment < travel.tensor_starts.size()) {
     vector.tensor_starts = travel.tensor_starts[request.fragment];
   }
   if (travel.codec != Codec::fp32) travel.debts[request.fragment].pay_with(vector);
+  return vector;
+}
+
+// Only the members of a kept group own the same chunks in the next step.
+WeightedVector Averager::packed_vector(const StepRequest& request, Travel& travel) {
+  WeightedVector vector = WeightedVector::of_packed(request.submission->change, request.weight);
+  const std::optional<double> noise_kept = request.submission->noise_kept;
+  if (keeps_group() && choice_.rounds() == 1 && noise_kept) {
+    vector.noise_kept = *noise_kept;
+    vector.owner_residuals = std::move(travel.owner_residuals[request.fragment]);
+    vector.owner_residuals.resize(vector.weights.size());
+  }
   return vector;
 }
 
@@ -182,6 +200,7 @@ double Averager::peers_there() const {
 
 Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   if (observer_) observer_->round_begins(time, vector);
+  vector.rotation_seed = rotation_seed_of(time);
   const Time began = network_.loop().now();
   auto group = co_await find_group(time);
   const Duration matching = network_.loop().now() - began;
@@ -207,6 +226,7 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
 Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& vector) {
   RoundReport alone;
   alone.ended = network_.loop().this_instant();
+  if (!group) vector.owner_residuals.clear();
   if (!group) co_return alone;
   const std::uint64_t content =
       std::exchange(content_, 0);  // of what comes now nobody has made one
@@ -215,7 +235,7 @@ Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& v
     co_return report_of_agreement(*group, vector, alone.ended);
   }
   if (reviewer_ && reviewer_->codec()) all_reduce_.use(*reviewer_->codec());
-  const RoundLimits limits = all_reduce_.limits(*group, vector.values.size());
+  const RoundLimits limits = all_reduce_.limits(*group, vector.size());
   auto report = co_await all_reduce_.reduce(*std::move(group), vector, limits);
   report.deadline = limits.round;
   // One that failed lasted until its deadline, and says nothing about lines.
@@ -226,9 +246,11 @@ Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& v
   co_return report;
 }
 
-Task<RoundReport> Averager::average_state_in(Group group, WeightedVector& state) {
-  group.id = RoundId{Hasher().add(as_bytes("state")).add(group.id.bytes).digest()};
-  all_reduce_.use(states_.codec);
+Task<RoundReport> Averager::average_state_in(Group group, WeightedVector& state, Extra what) {
+  const bool is_state = what == Extra::state;
+  const std::string_view name = is_state ? "state" : "moments";
+  group.id = RoundId{Hasher().add(as_bytes(name)).add(group.id.bytes).digest()};
+  all_reduce_.use(is_state ? states_.codec : Codec::bf16);
   const RoundLimits limits = all_reduce_.limits(group, state.values.size());
   enter();
   auto report = co_await all_reduce_.reduce(std::move(group), state, limits);

@@ -106,8 +106,10 @@ class Averager {
   // Runs the next averaging step. Requires: values finite, weight finite and not negative.
   // The reviewer, if any, outlives the task.
   Task<StepOutcome> step(StepRequest request, Reviewer* reviewer = nullptr);
-  // Averages a state in the group of the last round, whose members all ask for it after the step.
-  Task<RoundReport> average_state_in(Group group, WeightedVector& state);
+  // Averages a state or second moments in the group of the last round, whose members all ask for
+  // that after the step.
+  enum class Extra : std::uint8_t { state, moments };
+  Task<RoundReport> average_state_in(Group group, WeightedVector& state, Extra what = Extra::state);
 
   // Steps begun so far by this peer, or learnt on joining: the run's clock.
   std::uint64_t steps_begun() const { return clock_; }
@@ -179,11 +181,13 @@ class Averager {
     std::map<std::uint32_t, Debt> debts;  // by fragment
     // By fragment, or none.
     std::vector<std::vector<std::size_t>> tensor_starts = {};
+    std::map<std::uint32_t, std::vector<std::vector<float>>> owner_residuals = {};  // by fragment
   };
 
   void begin_step(const StepRequest& request);
   Travel& travel_of(Averaged what);
   WeightedVector prepare(StepRequest& request, Travel& travel);
+  WeightedVector packed_vector(const StepRequest& request, Travel& travel);
   void take_standpoint(std::uint32_t rounds);
   void end_step();
   void enter();

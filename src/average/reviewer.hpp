@@ -20,12 +20,12 @@ class Reviewer {
   virtual Bytes note() const = 0;
   // Called before the all-reduce, and may change the vector. `group` is null if nobody came.
   virtual void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) = 0;
-  // The lossy codec that this group has agreed on, in place of the run's lossy one.
+  // The codec of this group's packed means, in place of the run's. The run's last change has none.
   virtual std::optional<Codec> codec() const { return std::nullopt; }
   // Whether this group will also average a state, before any other step.
   virtual bool needs_group_again() const = 0;
-  // After the last round: WeightedVector::results.
-  virtual void keep_results(std::vector<SharedBytes> /*results*/) {}
+  // After the last round of a packed vector. Chunks that no round has averaged are empty.
+  virtual void keep_mean(Packed /*mean*/) {}
   virtual void round_ended(const RoundReport& report) = 0;
 };
 

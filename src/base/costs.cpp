@@ -10,7 +10,7 @@ namespace {
 // The shares of the time that averaging may take. The rest of the link is for downloads, data
 // loaders and other programs.
 constexpr double share_of_link = 0.8;
-constexpr double share_of_training_thread = 0.07;
+constexpr double share_of_training_thread = 0.12;
 constexpr double share_of_another_core = 0.3;
 // Seconds. Messages cost CPU time that is not measured, however small the model is.
 constexpr double least_period = 0.05;

@@ -36,7 +36,7 @@ TEST(Costs, AChangeGetsMoreBitsAfterADelay) {
 }
 
 TEST(Costs, TheWorstCostOfAnyPeerCounts) {
-  const Costs busy{.local_step = 0.8, .copying = 0.07};
+  const Costs busy{.local_step = 0.8, .copying = 0.12};
   EXPECT_EQ(combined(costs_at(100), busy), combined(busy, combined({}, costs_at(100))));
   const Cadence cadence = cadence_for(combined(costs_at(100), busy));
   EXPECT_EQ(cadence.limit, CadenceLimit::cpu);

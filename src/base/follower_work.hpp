@@ -2,21 +2,15 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
-#include "base/fragments.hpp"
-#include "base/shared_bytes.hpp"
+#include "base/packed.hpp"
+#include "moshpit/time.hpp"
 
 namespace moshpit {
 
 struct FollowerWork {
-  struct Piece {
-    Range range;         // in the fragment
-    SharedBytes change;  // in int1
-  };
-
   std::uint32_t fragment = 0;
-  std::vector<Piece> pieces;  // they cover it
+  Packed change;
   double samples = 0;
   Duration took{0};
 };

@@ -18,7 +18,6 @@ struct Range {
 };
 
 // Whether the peers share an anchor, and average how far their local steps have moved away from it.
-// Auto mode is outer mode with a learning rate of 1 and without momentum.
 inline bool has_anchor(TrainingMode mode) {
   return mode == TrainingMode::outer || mode == TrainingMode::automatic;
 }
@@ -90,6 +89,15 @@ inline bool is_check(const RunPlan& plan, std::uint64_t step) {
 // steps follow, in which the peers come to agree.
 inline bool is_closing(const RunPlan& plan, std::uint64_t step) {
   return plan.steps > 0 && step >= plan.steps + plan.fragments;
+}
+
+// On a full grid the first closing step of a fragment is exact, and in the others nothing is sent,
+// but for what a lossy codec makes of groups in several dimensions. With holes each shrinks the
+// spread (docs/results/averaging.md: by (r-1)/(N-1) a round at best), and eight bring it below 1e-3
+// of what it was.
+inline std::uint64_t last_closing_step(const RunPlan& plan) {
+  constexpr std::uint64_t closing_steps = 8;
+  return plan.steps + (1 + closing_steps) * plan.fragments - 1;
 }
 
 // Whether every fragment has been through a closing step after this one.

@@ -11,6 +11,8 @@
 
 #include "base/costs.hpp"
 #include "base/follower_work.hpp"
+#include "base/packed.hpp"
+#include "base/stride.hpp"
 #include "moshpit/peer.hpp"
 
 namespace moshpit {
@@ -41,8 +43,13 @@ inline constexpr std::size_t optimizer_settings_limit = 200;
 // What the peers of an auto run tell each other. Each round combines it over the group.
 struct Tempo {
   Costs costs;
-  Codec codec = Codec::int1;   // for this step; the group takes the coarsest
+  Codec codec = Codec::int1;   // of this step's mean; the group takes the coarsest
   std::uint64_t position = 0;  // the run's optimizer steps; the group takes the most
+  Stride stride{};
+  std::uint32_t moments = 0;  // the length of Submission::moments; the group takes the longest
+  // These hold for the group if they hold for one member.
+  bool lacks_moments = false;   // it has never got the fleet's, so the others are to bring theirs
+  bool delays_moments = false;  // it has weight and second moments, but has not brought them yet
 };
 
 struct Provenance {
@@ -69,9 +76,14 @@ struct Submission {
   // Beside a change: at a check, or if replicas were seen to differ. In auto mode it is always
   // there, because it is no copy, and it lacks the buffers.
   Values state;
-  Values buffers{};             // only at a check, and in auto mode
-  bool is_auto_change = false;  // its norm was measured as it was written, so it is finite
-  bool overlaps = false;        // the previous step is not settled yet
+  Values buffers{};  // only at a check, and in auto mode
+
+  // Only in auto mode.
+  Packed change{};   // instead of StepRequest::values
+  Values moments{};  // a summary of the optimizer's second moments, now and then
+  // As Reduction::noise_kept, for the chunks that this peer owns. Nothing: it drops its residuals.
+  std::optional<double> noise_kept{};
+  bool overlaps = false;  // the previous step is not settled yet
 };
 
 struct TrainingWarning {
@@ -94,9 +106,11 @@ struct Review {
   double bandwidth_limit = 0;  // this peer's, in bytes a second; 0: none
   bool can_overlap = false;    // the next steps may each begin before the previous one has ended
 
-  // Only in auto mode (docs/internals/rejoining.md).
-  bool is_outside = false;                  // this peer takes no part in the rounds
-  bool is_too_old = false;                  // its sponsor has not used its work
+  // Only in auto mode (docs/internals/auto.md, rejoining.md).
+  Packed mean;              // instead of StepOutcome::values; chunks without a mean are empty
+  Values moments;           // the group's mean, if they were averaged
+  bool is_outside = false;  // this peer takes no part in the rounds
+  bool is_too_old = false;  // its sponsor has not used its work
   std::optional<RunState> run_state;        // instead of rounds: what it has caught up with
   std::vector<FollowerWork> follower_work;  // for its next contributions
 };

@@ -254,12 +254,7 @@ Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
   Admission admission(request, plan_->outlier_factor, plan_->weight_limit);
   const std::uint64_t length = length_of(*plan_, Averaged::state, request.fragment);
   auto outcome = co_await averager_->step(std::move(request), &admission);
-  if (admission.group_for_state()) {
-    const Group group = *admission.group_for_state();
-    WeightedVector state = admission.state_to_give(length);
-    const auto report = co_await averager_->average_state_in(group, state);
-    admission.state_averaged(report, std::move(state.values));
-  }
+  if (admission.needs_group_again()) co_await average_extras(admission, length);
   Review review = admission.review();
   review.can_overlap = averager_->can_overlap();
   review.round_trip = network_.usual_round_trip();
@@ -267,6 +262,22 @@ Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
   if (attendance_) attendance_->step_ended(outcome.report, admission, review);
   outcome.review = std::make_shared<const Review>(std::move(review));
   co_return outcome;
+}
+
+Task<> Participant::average_extras(Admission& admission, std::uint64_t state_length) {
+  if (admission.group_for_state()) {
+    const Group group = *admission.group_for_state();
+    WeightedVector state = admission.state_to_give(state_length);
+    const auto report = co_await averager_->average_state_in(group, state);
+    admission.state_averaged(report, std::move(state.values));
+    if (report.view.count() != group.size()) co_return;
+  }
+  if (!admission.group_for_moments()) co_return;
+  const Group group = *admission.group_for_moments();
+  WeightedVector moments = admission.moments_to_give(plan_->changes);
+  const auto report =
+      co_await averager_->average_state_in(group, moments, Averager::Extra::moments);
+  admission.moments_averaged(report, std::move(moments.values));
 }
 
 Task<bool> Participant::leave(Time deadline) {

@@ -20,7 +20,7 @@
 #include "net/network.hpp"
 #include "net/puncher.hpp"
 #include "net/tunnels.hpp"
-#include "peer/attendance.hpp"
+#include "peer/attendance_driver.hpp"
 #include "peer/bulletins.hpp"
 #include "peer/entrance.hpp"
 #include "peer/helper_contacts.hpp"
@@ -67,7 +67,7 @@ class Participant {
   bool serves_late_peer() const {
     return donor_.has_taker() || (attendance_ && attendance_->expects_late_peer());
   }
-  // As Attendance::join() and note(). They do nothing outside auto mode.
+  // As AttendanceDriver::join() and note(). They do nothing outside auto mode.
   Task<Review> catch_up(RunState own);
   void note_replica(const RunState& replica) {
     if (attendance_) attendance_->note(replica);
@@ -114,6 +114,7 @@ class Participant {
   Task<StepOutcome> average_in_rounds(StepRequest request);
   Task<StepOutcome> average_once(StepRequest request);
   Task<StepOutcome> average_reviewed(StepRequest request);
+  Task<> average_extras(Admission& admission, std::uint64_t state_length);
   Task<> await_next_step(std::uint64_t step);
   bool is_last(std::uint64_t step) const;
   Task<> keep_up();
@@ -136,7 +137,7 @@ class Participant {
   std::optional<RunPlan> plan_;
   std::optional<Averager> averager_;
   std::optional<MemberProgress> progress_;
-  std::optional<Attendance> attendance_;
+  std::optional<AttendanceDriver> attendance_;
   std::optional<HelperContacts> helper_contacts_;
   std::optional<std::uint64_t> place_;  // that it was told to take
   // Who leaves out so many steps in a row has stopped, and the others wait for it at each of them.

@@ -56,7 +56,8 @@ std::optional<Error> check_request(const RunPlan& plan, const StepRequest& reque
                  fmt::format("This run has no fragment {}: use fragment_at().", request.fragment));
   }
   const std::uint64_t length = length_of(plan, request.what, request.fragment);
-  if (request.values.size() != length) {
+  const bool is_packed = request.submission && !request.submission->change.empty();
+  if (!is_packed && request.values.size() != length) {
     return Error(ErrorCode::invalid_argument,
                  "This run averages " + std::to_string(length) +
                      " values in this kind of step, but the vector has " +
@@ -70,7 +71,6 @@ std::optional<Error> check_request(const RunPlan& plan, const StepRequest& reque
     return Error(ErrorCode::invalid_argument,
                  "An averaging step can have at most " + std::to_string(rounds_limit) + " rounds.");
   }
-  if (request.submission && request.submission->is_auto_change) return std::nullopt;
   if (all_finite(request.values)) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
                "The vector contains NaN or infinite values: skip this step, or replace them.");

@@ -157,7 +157,7 @@ RoundPlan AllReduce::plan(const Group& group, std::size_t elements, RoundLimits 
 Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLimits limits) {
   let_go_before(group);
   let_go_of_surplus();  // they may hold the spare values too
-  RoundPlan terms = plan(group, vector.values.size(), limits);
+  RoundPlan terms = plan(group, vector.size(), limits);
   const bool may_own = terms.owners[group.self];
   const double part = terms.shares[group.self] * static_cast<double>(group.size());
   terms.spare = spare_.take();
@@ -167,7 +167,7 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   co_await round->run();
   Values before = vector.values;  // others take their place
   co_await round->assign(vector);
-  keep_spare(std::move(before), vector.values);
+  if (!before.empty()) keep_spare(std::move(before), vector.values);
   RoundReport report = round->report();
   most_buffered_ = round->reducer().counters().most_buffered;
   const std::uint64_t moved = std::max(report.bytes_sent, report.bytes_received);

@@ -23,7 +23,7 @@ void bound(std::span<const float> values, std::span<float> sums) {
 }  // namespace
 
 Contribution::Contribution(const WeightedVector& vector, Codec codec)
-    : vector_(&vector), codec_(codec), layout_(vector.values.size()) {
+    : vector_(&vector), codec_(codec), layout_(vector.size()) {
   MOSHPIT_ASSERT(vector.weights.size() == layout_.count());
   MOSHPIT_ASSERT(vector.residuals.empty() || vector.residuals.size() == layout_.elements());
   MOSHPIT_ASSERT(vector.residuals.empty() || codec != Codec::fp32);

@@ -16,10 +16,6 @@ class Debt {
   // Gives the vector of a step what is owed of one as long.
   void pay_with(WeightedVector& vector);
 
-  // After a round: keeps the vector's residuals for the next step, so that further rounds of this
-  // one go without them.
-  void set_aside(WeightedVector& vector);
-
   // The step is over: takes what the vector still owes.
   void take_back(WeightedVector& vector);
 

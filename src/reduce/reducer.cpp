@@ -6,8 +6,6 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "reduce/chunk_values.hpp"
-#include "reduce/mean.hpp"
 
 namespace moshpit {
 namespace {
@@ -23,7 +21,7 @@ std::string not_finite(std::size_t chunk) {
 Reducer::Reducer(RoundPlan plan, const WeightedVector& vector, Time now)
     : plan_(std::move(plan)),
       contribution_(vector, plan_.codec),
-      layout_(vector.values.size()),
+      layout_(vector.size()),
       ballots_(plan_.self, plan_.owners, Partition(layout_.count(), plan_.shares)),
       silence_(plan_.owners.size(), plan_.limits.silence, now),
       suspicions_(plan_.owners.size()),
@@ -37,7 +35,9 @@ Reducer::Reducer(RoundPlan plan, const WeightedVector& vector, Time now)
       losses_(plan_.owners.size()) {
   MOSHPIT_ASSERT(plan_.self < members() && members() <= group_size_limit);
   // It is wanted from the beginning for means of fp32, and for what other codecs round off.
-  if (results_.in_place()) {
+  if (!vector.packed.empty()) {
+    packed_.emplace(vector);
+  } else if (results_.in_place()) {
     results_.make_room(std::move(plan_.spare));
   } else {
     contribution_.make_room(std::move(plan_.spare));
@@ -105,17 +105,7 @@ std::optional<std::string> Reducer::objection(std::size_t from, const ChunkView&
                                        : objection_to_contribution(from, chunk)) {
     return sentence;
   }
-  if (header.codec != plan_.codec) {
-    return fmt::format("sent chunk {} as {}; this run sends {}", header.chunk,
-                       name_of(header.codec), name_of(plan_.codec));
-  }
-  const bool weightless = is_result(chunk) && header.weight == 0;
-  const std::size_t expected = weightless ? 0 : layout_.size(header.chunk);
-  if (header.elements != expected || !is_whole(chunk, results_.tensors(header.chunk))) {
-    return fmt::format("sent {} elements in {} bytes of chunk {}, which has {}", header.elements,
-                       chunk.values.size(), header.chunk, expected);
-  }
-  return std::nullopt;
+  return objection_to_values(chunk);
 }
 
 std::optional<std::string> Reducer::objection_to_contribution(std::size_t from,
@@ -162,10 +152,7 @@ void Reducer::take_contribution(std::size_t from, const ChunkView& chunk, Bytes 
     ++counters_.late;
     return;
   }
-  const ChunkHeader& header = chunk.header;
-  if (!all_finite(results_.tensors(index), header.codec, chunk.values, header.elements)) {
-    return refuse(from, not_finite(index));
-  }
+  if (!has_finite_values(chunk)) return refuse(from, not_finite(index));
   if (!chunks_[index].collection.add(from, std::move(frame))) {
     ++counters_.duplicates;
     return;
@@ -189,7 +176,7 @@ void Reducer::take_result(std::size_t from, const ChunkView& chunk, Bytes frame)
     ++counters_.late;
     return;
   }
-  if (!results_.keep(chunk, std::move(frame))) return distrust(from, not_finite(index));
+  if (!keep_result(chunk, std::move(frame))) return distrust(from, not_finite(index));
   settle(index);
 }
 
@@ -343,20 +330,10 @@ bool Reducer::issue_next() {
 
 // The author, too, takes the result from the encoded bytes, so that everybody holds the same (R2).
 void Reducer::issue(std::size_t chunk) {
-  const auto all = contributions(chunk);
   ChunkHeader header = header_of(chunk);
   header.kind = ChunkKind::result;
   header.ballot = ballots_.adopted();
-  header.weight = mean_weight(all);
-  header.contributors = chunks_[chunk].collection.members();
-  const bool finite = header.weight == 0 ||
-                      weighted_mean(all, results_.room_for_mean(chunk), results_.tensors(chunk));
-  // Others' values were looked at when they came.
-  if (!finite && chunks_[chunk].collection.has(plan_.self)) {
-    lose_own(chunk);
-    return issue(chunk);
-  }
-  results_.keep_mean(header, contribution_.lost(chunk));
+  make_result(header);
   for (std::size_t member = 0; member < members(); ++member) {
     if (member != plan_.self && ballots_.view()[member]) offer_result(member, chunk);
   }
@@ -385,7 +362,7 @@ void Reducer::settle(std::size_t chunk) {
   const std::size_t from = source(chunk);
   const bool author = from == plan_.self;  // whatever name the result bears
   const bool sent = author || chunks_[chunk].contributed.has_value();
-  contribution_.settle(result, author, sent && result.contributors[plan_.self]);
+  if (!packed_) contribution_.settle(result, author, sent && result.contributors[plan_.self]);
   --open_from_[from];
 }
 
@@ -446,7 +423,7 @@ bool Reducer::wants_link_to(std::size_t member) const {
 std::optional<Frame> Reducer::next_result(Outbox& outbox) {
   const auto chunk = take_first(outbox.results);
   if (!chunk) return std::nullopt;
-  return results_.frame(*chunk);
+  return packed_ ? packed_->result(results_.header(*chunk)) : results_.frame(*chunk);
 }
 
 // A chunk that is settled needs no contribution any more. One that was sent before a take-over is
@@ -459,7 +436,8 @@ std::optional<Frame> Reducer::next_contribution(std::size_t to, Outbox& outbox) 
     chunks_[*chunk].in_window = true;
     ++outbox.unanswered;
     if (std::exchange(chunks_[*chunk].contributed, to) == to) continue;
-    return contribution_.frame(header_of(*chunk));
+    const ChunkHeader header = header_of(*chunk);
+    return packed_ ? packed_->contribution(header) : contribution_.frame(header);
   }
   return std::nullopt;
 }

@@ -27,6 +27,7 @@
 #include "reduce/contribution.hpp"
 #include "reduce/limits.hpp"
 #include "reduce/outbox.hpp"
+#include "reduce/packed_round.hpp"
 #include "reduce/partition.hpp"
 #include "reduce/results.hpp"
 #include "reduce/silence.hpp"
@@ -45,7 +46,7 @@ struct RoundPlan {
   std::vector<double> shares;  // one a member: of the vector, that it owns (shares.hpp)
   RoundLimits limits{};
   double weight_limit = 0;
-  Codec codec = Codec::fp32;  // of every frame
+  Codec codec = Codec::fp32;  // of every frame; with a packed vector, of the results alone
   Values spare{};             // that are not needed any more: their memory serves again
   std::size_t window = std::numeric_limits<std::size_t>::max();  // send_window(), limits.hpp
   bool confirms = false;  // members tell each other when they have finished
@@ -163,6 +164,10 @@ class Reducer {
   void contribute(std::size_t chunk);
   void contribute_own(std::size_t chunk);
   void lose_own(std::size_t chunk);
+  std::optional<std::string> objection_to_values(const ChunkView& chunk) const;
+  bool has_finite_values(const ChunkView& chunk) const;
+  bool keep_result(const ChunkView& result, Bytes frame);
+  void make_result(ChunkHeader header);
   bool complete(std::size_t chunk) const;
   void issue(std::size_t chunk);
   void count_open();
@@ -231,6 +236,7 @@ class Reducer {
   Time adopted_at_;
   std::vector<Chunk> chunks_;
   Results results_;
+  std::optional<PackedRound> packed_;   // has the values of both, if the vector is packed
   std::vector<std::size_t> open_from_;  // chunks without a result, by the member it comes from
   std::size_t looked_at_ = 0;           // so many chunks, since more of them may be complete
   std::size_t offered_ = 0;

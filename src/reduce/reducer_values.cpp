@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "reduce/chunk_values.hpp"
+#include "reduce/mean.hpp"
 #include "reduce/reducer.hpp"
 
 namespace moshpit {
@@ -46,16 +48,69 @@ std::vector<WeightedChunk> Reducer::contributions(std::size_t chunk) {
   return all;
 }
 
+std::optional<std::string> Reducer::objection_to_values(const ChunkView& chunk) const {
+  const ChunkHeader& header = chunk.header;
+  if (packed_) {
+    if (packed_->is_sound(chunk)) return std::nullopt;
+    return fmt::format("sent malformed, NaN or infinite packed values in chunk {}", header.chunk);
+  }
+  if (header.codec != plan_.codec) {
+    return fmt::format("sent chunk {} as {}; this run sends {}", header.chunk,
+                       name_of(header.codec), name_of(plan_.codec));
+  }
+  const bool weightless = header.kind == ChunkKind::result && header.weight == 0;
+  const std::size_t expected = weightless ? 0 : layout_.size(header.chunk);
+  if (header.elements != expected || !is_whole(chunk, results_.tensors(header.chunk))) {
+    return fmt::format("sent {} elements in {} bytes of chunk {}, which has {}", header.elements,
+                       chunk.values.size(), header.chunk, expected);
+  }
+  return std::nullopt;
+}
+
+// Packed ones were checked with their size.
+bool Reducer::has_finite_values(const ChunkView& chunk) const {
+  const ChunkHeader& header = chunk.header;
+  return packed_ ||
+         all_finite(results_.tensors(header.chunk), header.codec, chunk.values, header.elements);
+}
+
+bool Reducer::keep_result(const ChunkView& result, Bytes frame) {
+  if (!packed_) return results_.keep(result, std::move(frame));
+  packed_->keep(result);
+  results_.keep_header(result.header);
+  return true;
+}
+
+// `header`: all but what the contributions decide.
+void Reducer::make_result(ChunkHeader header) {
+  const std::size_t chunk = header.chunk;
+  header.contributors = chunks_[chunk].collection.members();
+  if (packed_) {
+    packed_->reduce(chunks_[chunk].collection, header);
+    return results_.keep_header(header);
+  }
+  const auto all = contributions(chunk);
+  header.weight = mean_weight(all);
+  const bool finite = header.weight == 0 ||
+                      weighted_mean(all, results_.room_for_mean(chunk), results_.tensors(chunk));
+  // Others' values were looked at when they came.
+  if (!finite && chunks_[chunk].collection.has(plan_.self)) {
+    lose_own(chunk);
+    return make_result(header);
+  }
+  results_.keep_mean(header, contribution_.lost(chunk));
+}
+
 void Reducer::assign(std::size_t chunk, WeightedVector& vector) {
-  MOSHPIT_ASSERT(settled() && vector.values.size() == layout_.elements());
+  MOSHPIT_ASSERT(settled() && vector.size() == layout_.elements());
   if (failed_) return;
+  if (packed_) return packed_->assign(results_.header(chunk), vector);
   if (chunk == 0) {
     // Nobody needs what was owed before any more: its memory serves for the values.
     Values spare = contribution_.hand_over(vector);
     if (!results_.in_place()) results_.make_room(std::move(spare));
   }
   if (averaged(chunk)) vector.weights[chunk] = results_.header(chunk).weight;
-  if (averaged(chunk) && !vector.results.empty()) vector.results[chunk] = results_.encoded(chunk);
   vector.values = results_.put_into(std::move(vector.values), chunk);
 }
 

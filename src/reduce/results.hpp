@@ -40,13 +40,13 @@ class Results {
   // room.
   void keep_mean(const ChunkHeader& header, std::span<float> lost);
 
+  // Of a result whose values a PackedRound keeps.
+  void keep_header(const ChunkHeader& header) { headers_[header.chunk] = header; }
+
   bool has(std::size_t chunk) const { return headers_[chunk].has_value(); }
   // Requires, as all below: it is here.
   const ChunkHeader& header(std::size_t chunk) const { return *headers_[chunk]; }
   Frame frame(std::size_t chunk) const;
-  SharedBytes encoded(std::size_t chunk) const {
-    return in_place() ? SharedBytes() : encoded_[chunk];
-  }
 
   // The vector in which the means lie, as long as others are answered from there.
   Values held() const { return means_.values(); }

@@ -23,6 +23,13 @@ double debt_factor(double owed, double weight) {
 WeightedVector::WeightedVector(Values initial, double weight)
     : values(std::move(initial)), weights(ChunkLayout(values.size()).count(), weight) {}
 
+WeightedVector WeightedVector::of_packed(Packed initial, double weight) {
+  WeightedVector vector;
+  vector.weights.assign(initial.chunks.size(), weight);
+  vector.packed = std::move(initial);
+  return vector;
+}
+
 double WeightedVector::residual_factor(std::size_t chunk) const {
   if (residuals.empty()) return 0;
   if (residual_weights.empty()) return 1;

@@ -2,9 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <vector>
 
-#include "base/shared_bytes.hpp"
+#include "base/packed.hpp"
 #include "moshpit/values.hpp"
 
 namespace moshpit {
@@ -27,10 +28,17 @@ struct WeightedVector {
   // The ascending offsets at which tensors begin, and with them the blocks of a codec. All members
   // have the same ones. None: the vector is one tensor.
   std::vector<std::size_t> tensor_starts;
-  // One a chunk, if the caller wants them: the compressed frame that its values were read from.
-  std::vector<SharedBytes> results;
+
+  // Instead of values and residuals. A round replaces each chunk that it averages by the mean.
+  Packed packed;
+  std::uint32_t rotation_seed = 0;  // of those means; all members have the same one
+  // One a chunk: what packing has left out of the means that this member made. Without any, means
+  // are packed without bias, and equal contributions give equal bytes at any member.
+  std::vector<std::vector<float>> owner_residuals;
+  double noise_kept = 1;  // as Reduction::noise_kept
 
   WeightedVector() = default;
+  std::size_t size() const { return packed.empty() ? values.size() : packed.elements; }
   // How many times its residuals a chunk contributes.
   double residual_factor(std::size_t chunk) const;
   // Of this element, before any codec. Requires: residuals that weigh what the values do.
@@ -40,6 +48,7 @@ struct WeightedVector {
 
   // Every chunk starts with the caller's weight.
   WeightedVector(Values initial, double weight);
+  static WeightedVector of_packed(Packed initial, double weight);
 };
 
 }  // namespace moshpit

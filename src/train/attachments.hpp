@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <span>
+#include <utility>
 
 #include "moshpit/trained_model.hpp"
 
@@ -16,6 +17,9 @@ class Attachments {
  public:
   explicit Attachments(const TrainedModel& model)
       : values_(model.attachments), fetch_(model.fetch), store_(model.store) {}
+  // Of a copy in main memory.
+  Attachments(std::span<float> values, std::function<void(std::span<const float>)> store)
+      : values_(values), fetch_([](auto) {}), store_(std::move(store)) {}
 
   std::size_t size() const { return values_.size(); }
 

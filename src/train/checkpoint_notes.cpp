@@ -49,10 +49,10 @@ std::uint64_t position_in(const Checkpoint& checkpoint) {
   return static_cast<std::uint64_t>(std::min(noted_amount(checkpoint, position_note), largest));
 }
 
-CheckpointSource empty_checkpoint(const Training& training) {
+CheckpointSource empty_checkpoint(double work, std::size_t parameters) {
   CheckpointSource source;
-  source.head.notes.emplace_back(work_note, fmt::format("{}", training.work()));
-  source.head.notes.emplace_back(parameters_note, std::to_string(training.parameters()));
+  source.head.notes.emplace_back(work_note, fmt::format("{}", work));
+  source.head.notes.emplace_back(parameters_note, std::to_string(parameters));
   return source;
 }
 
@@ -86,15 +86,15 @@ void load_optimizer_state(const Checkpoint& checkpoint, const TrainedModel& mode
   if (!model.fetches_ranges) model.store(model.optimizer_state);
 }
 
-void load_state(const Checkpoint& checkpoint, Training& training) {
+void load_state(const Checkpoint& checkpoint, SharedState& training) {
   training.load_state(checkpoint.find(state_section)->values, checkpoint.step,
                       Training::Standing::level, noted_amount(checkpoint, work_note));
-  if (checkpoint.plan.mode == TrainingMode::automatic) training.reach(position_in(checkpoint));
+  training.reach(position_in(checkpoint));
 }
 
 CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, const RunPlan& plan) {
   const std::span<const float> attachments = Attachments(model).read();
-  CheckpointSource source = empty_checkpoint(training);
+  CheckpointSource source = empty_checkpoint(training.work(), training.parameters());
   auto& notes = source.head.notes;
   source.has_failed = [&] { return training.has_failed(); };
   source.head.local_steps = training.local_steps();

@@ -8,6 +8,7 @@
 #include "checkpoint/checkpoint_source.hpp"
 #include "moshpit/checkpoint.hpp"
 #include "train/partial_period.hpp"
+#include "train/shared_state.hpp"
 #include "train/training.hpp"
 
 namespace moshpit {
@@ -27,7 +28,7 @@ double noted_amount(const Checkpoint& checkpoint, std::string_view name);
 // Its notes and sections. Requires: the arguments outlive the source, and stay as they are.
 CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, const RunPlan& plan);
 // Gives the training the state, as it was at the checkpoint's step.
-void load_state(const Checkpoint& checkpoint, Training& training);
+void load_state(const Checkpoint& checkpoint, SharedState& training);
 void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)& notes);
 
 // At most a whole period of the checkpoint's plan, and only finite values.
@@ -40,7 +41,7 @@ inline constexpr const char* position_note = "position";
 std::uint64_t position_in(const Checkpoint& checkpoint);
 
 // With the notes that all modes have, and no section.
-CheckpointSource empty_checkpoint(const Training& training);
+CheckpointSource empty_checkpoint(double work, std::size_t parameters);
 void add_section(CheckpointSource& source, const std::string& name, std::size_t size,
                  ValueStream values);
 // Of one of the model's spans.

@@ -16,9 +16,8 @@ StateParts<Range> ranges_of(const RunPlan& plan, const TrainedModel& model, std:
   const std::uint64_t buffers_end = parameters + model.statistics.size();
   if (has_anchor(plan.mode)) {
     const Range own = share_of(plan, parameters, index);
-    const Range momentum = plan.mode == TrainingMode::outer ? own : Range();
     return {own, Range{index == 0 ? parameters : buffers_end, buffers_end},
-            Range{buffers_end + momentum.begin, buffers_end + momentum.end}};
+            Range{buffers_end + own.begin, buffers_end + own.end}};
   }
   const auto parameters_among = [&](std::uint64_t values) {
     const auto product = __extension__ static_cast<unsigned __int128>(values) * parameters;
@@ -111,10 +110,7 @@ void write_state(Fragment& fragment, std::span<float> out) {
   for (const auto part : state_of(fragment)) next = std::ranges::copy(part, next).out;
 }
 
-Sketch sketch_of_replica(Fragment& fragment) {
-  const auto* const outer = std::get_if<OuterSteps>(&fragment.mode);
-  return outer != nullptr ? outer->outer().sketch_of_anchor() : sketch_of(state_of(fragment)[0]);
-}
+Sketch sketch_of_replica(Fragment& fragment) { return sketch_of(state_of(fragment)[0]); }
 
 Magnitude update_of(Fragment& fragment, const LocalWork& work) {
   return std::visit([&](auto& mode) { return mode.update(work); }, fragment.mode);

@@ -23,7 +23,7 @@ class InlineWork final : public TrainerWork {
         model_(model),
         training_(member.plan(), with_timed_optimizer(model), member.snapshot().step,
                   Training::Standing::level, RealLoop::since_boot()),
-        link_(member, training_, model) {}
+        link_(member, shared_state_of(training_), Attachments(model)) {}
   // A step may have changed the model for its own duration.
   ~InlineWork() override {
     if (training_.is_under_way()) training_.abandon();

@@ -23,7 +23,11 @@ void Lineage::restart(Standing standing, double work) {
 }
 
 void Lineage::note_replica(std::span<const float> parameters) {
-  provenance_.sketch = sketch_of(parameters);
+  note_replica(sketch_of(parameters));
+}
+
+void Lineage::note_replica(const Sketch& sketch) {
+  provenance_.sketch = sketch;
   // The steps that it made itself are not in these parameters.
   Gauge& movement = provenance_.gauges[movement_gauge];
   movement.now.norm = std::min(movement.now.norm, movement.usual.norm);

@@ -26,6 +26,7 @@ class Lineage {
   void restart(Standing standing, double work);
   // The replica's parameters were replaced, which is no movement.
   void note_replica(std::span<const float> parameters);
+  void note_replica(const Sketch& sketch);
   // Optimizer steps may have moved the replica. False if it is not finite.
   bool note_movement(const Sketch& sketch);
   // Without replicas, the norm of the parameters shows what a bad update did while nobody looked.

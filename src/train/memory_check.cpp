@@ -54,12 +54,13 @@ std::uint64_t limit_of_control_group(const std::string& root) {
 
 // In values. docs/limits.md has the table.
 std::uint64_t least_memory(const RunPlan& plan, std::uint64_t parameters) {
+  // The anchors, and the next one of a fragment.
+  if (plan.mode == TrainingMode::automatic) return plan.elements + parameters / plan.fragments;
   const bool averages_state = plan.mode == TrainingMode::moshpit_sgd;
   const std::uint64_t averaged = averages_state ? plan.elements : parameters;
   const std::uint64_t kept = averages_state && plan.fragments == 1 ? parameters : plan.elements;
   const std::uint64_t residual = plan.codec == Codec::fp32 ? 0 : averaged / 2;
-  const std::uint64_t shadow = plan.mode == TrainingMode::automatic ? parameters : 0;
-  return kept + shadow + residual + (parameters + averaged) / plan.fragments;
+  return kept + residual + (parameters + averaged) / plan.fragments;
 }
 
 }  // namespace

@@ -21,8 +21,6 @@ struct EndedStep {
   bool had_samples = false;
   bool keeps_work = true;    // false: the peer takes the mean as it is, without its own work
   bool all_held_it = false;  // a step of the state left everything as this peer had given it
-  double lead = 0;           // in auto mode, the peer goes on by this part of the mean change
-  Values* spare = nullptr;   // with a change: memory that the fragments take turns to reuse
 };
 
 template <class T>

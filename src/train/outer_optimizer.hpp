@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <span>
 
 #include "base/provenance.hpp"
@@ -20,13 +19,10 @@ namespace moshpit {
 class OuterOptimizer {
  public:
   OuterOptimizer(std::span<const float> parameters, double rate, double momentum);
-  // One that moves the anchor by the mean change, and has no velocity.
-  explicit OuterOptimizer(std::span<const float> parameters);
 
   // Late peers may hold these. A change then goes into a copy.
   const Values& anchor() const { return anchor_; }
   const Values& velocity() const { return velocity_; }
-  Sketch sketch_of_anchor() const;
   std::span<float> anchor_to_change();
   std::span<float> velocity_to_change();
 
@@ -40,13 +36,10 @@ class OuterOptimizer {
   void take(const EndedStep& step, std::span<float> parameters, bool replaces);
 
  private:
-  void take_plainly(const EndedStep& step, std::span<float> parameters, bool replaces);
-
   Values anchor_;
-  std::optional<Sketch> sketch_;  // of the anchor, if the pass that wrote it has made one
   Values velocity_;
-  double rate_ = 1;
-  double momentum_ = 0;
+  double rate_;
+  double momentum_;
 };
 
 }  // namespace moshpit

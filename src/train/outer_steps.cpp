@@ -14,9 +14,7 @@ OuterSteps::OuterSteps(const RunPlan& plan, TrainedModel model)
     : model_(std::move(model)),
       last_step_(plan.steps),
       replaces_(replaces_local_values(plan)),
-      outer_(plan.mode == TrainingMode::automatic
-                 ? OuterOptimizer(model_.parameters)
-                 : OuterOptimizer(model_.parameters, plan.outer_rate, plan.outer_momentum)) {}
+      outer_(model_.parameters, plan.outer_rate, plan.outer_momentum) {}
 
 bool OuterSteps::add_batch(double) {
   if (!has_finite_gradients(model_)) return false;

@@ -54,20 +54,16 @@ Submission StepBuilder::submit(StepUnderWay& step) {
   Submission submission{step.repeats ? fragment.lineage.provenance({}, {}) : inspect(step), {}};
   const bool checks = submission.provenance.is_check = is_check(plan_, step.number);
   const std::span<const float> buffers = fragment.model.statistics;
-  const bool is_auto = plan_.mode == TrainingMode::automatic && step.what == Averaged::change;
-  if (checks || is_auto) submission.buffers = std::vector<float>(buffers.begin(), buffers.end());
+  if (checks) submission.buffers = std::vector<float>(buffers.begin(), buffers.end());
   if (checks) step.buffers = submission.buffers;
   const bool is_needed =
       step.what == Averaged::change && (checks || fragment.lineage.is_state_needed());
-  if (is_auto) {
-    submission.state = std::get<OuterSteps>(fragment.mode).outer().anchor();
-  } else if (is_needed) {
+  if (is_needed) {
     if (!makes_local_steps(plan_)) fragment.model.fetch(fragment.model.optimizer_state);
     Values state = Values::written(length_of(plan_, Averaged::state, fragment.index), {},
                                    [&](std::span<float> out) { write_state(fragment, out); });
     if (all_finite(state)) submission.state = std::move(state);
   }
-  submission.is_auto_change = is_auto;
   submission.provenance.brings_state = is_needed && !submission.state.empty();
   return submission;
 }
@@ -146,10 +142,7 @@ Provenance StepBuilder::inspect(StepUnderWay& step) {
     state_.note_buffers();
   }
   if (auto provenance = measure(step)) return *std::move(provenance);
-  state_.warn({"diverged",
-               "This peer's parameters or optimizer state became NaN or infinite, so its "
-               "work since the last averaging step was dropped. If this repeats, training has "
-               "diverged: lower the learning rate."});
+  state_.warn(divergence_warning());
   step.given = {};
   state_.discard_work(true);
   fetch_state(fragment.model);

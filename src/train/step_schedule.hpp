@@ -4,18 +4,14 @@
 
 #include <cstdint>
 
+#include "train/run_seen.hpp"
 #include "train/trained_state.hpp"
 
 namespace moshpit {
 
 class StepSchedule {
  public:
-  // What the others are known to have done.
-  struct Run {
-    std::uint64_t newest_step = 0;
-    bool batch_reached = false;  // collective: all samples together are as many as the plan asks
-    Time now{};                  // of a clock that goes on while the machine sleeps
-  };
+  using Run = RunSeen;
 
   explicit StepSchedule(Time now) : began_(now) {}
 

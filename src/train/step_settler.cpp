@@ -43,7 +43,7 @@ StepUnderWay StepSettler::end_oldest_step() {
 }
 
 // The step is over also if the caller's optimizer throws.
-void StepSettler::settle(StepOutcome outcome, double lead) {
+void StepSettler::settle(StepOutcome outcome) {
   MOSHPIT_ASSERT(state_.is_under_way());
   if (outcome.report.rounds.empty()) return abandon();
   MOSHPIT_ASSERT(outcome.review);
@@ -59,20 +59,14 @@ void StepSettler::settle(StepOutcome outcome, double lead) {
   if (step.what == Averaged::state && !review.buffers.empty()) {
     outcome.values = overwritten(outcome.values, fragment.ranges[0].size(), review.buffers);
   }
-  apply(step, outcome, lead);
+  apply(step, outcome);
   // Its memory would serve the next step only if that is of the same kind.
   if (averaged_at(plan_, state_.steps_begun() + 1) != step.what) remains_.snapshot = {};
   if (fragment.lineage.standing() == Lineage::Standing::newcomer) {
-    return state_.warn(
-        {"newcomer",
-         "This peer does not have the run's model, so its work is dropped. It needs a "
-         "peer that has the model. If all of them are gone, resume from a checkpoint."});
+    return state_.warn(newcomer_warning());
   }
   if (was_newcomer && state_.standing() != Lineage::Standing::newcomer && plan_.attachments > 0) {
-    state_.warn({"attachments",
-                 "This peer could not download the run's model and got it by averaging, so it "
-                 "keeps its own "
-                 "integer buffers and constants. If those are random, restart this peer."});
+    state_.warn(attachments_warning());
   }
   const bool is_common = replaced_everything(outcome) && is_shared(outcome);
   count_lacking(step, before, is_common);
@@ -126,7 +120,7 @@ void StepSettler::keep_settled(const StepUnderWay& step, StepOutcome& outcome) {
   }
 }
 
-void StepSettler::apply(const StepUnderWay& step, StepOutcome& outcome, double lead) {
+void StepSettler::apply(const StepUnderWay& step, StepOutcome& outcome) {
   Fragment& fragment = state_.fragment_of(step);
   Lineage& lineage = fragment.lineage;
   const Review& review = *outcome.review;
@@ -141,8 +135,7 @@ void StepSettler::apply(const StepUnderWay& step, StepOutcome& outcome, double l
                         outcome.values.data() == remains_.snapshot.data();
   const EndedStep ended{outcome,    remains_.snapshot,
                         is_lone,    step.work.samples > 0,
-                        keeps_work, fragment.all_agreed && review.state.empty(),
-                        lead,       &remains_.spare_anchor};
+                        keeps_work, fragment.all_agreed && review.state.empty()};
   if (!keeps_work) {
     if (!step.was_discarded) state_.discard_work(review.is_outlier, step.work);
   } else if (step.is_in_vain(outcome)) {

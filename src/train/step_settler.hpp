@@ -11,8 +11,7 @@ namespace moshpit {
 
 // What one step leaves for later ones.
 struct StepRemains {
-  Values snapshot;  // what it was given
-  Values spare_anchor;
+  Values snapshot;                // what it was given
   std::optional<Values> settled;  // Training::take_settled()
 };
 
@@ -22,12 +21,12 @@ class StepSettler {
       : state_(state), plan_(state.plan()), schedule_(schedule), remains_(remains) {}
 
   // As those of Training.
-  void settle(StepOutcome outcome, double lead);
+  void settle(StepOutcome outcome);
   void abandon();
 
  private:
   StepUnderWay end_oldest_step();
-  void apply(const StepUnderWay& step, StepOutcome& outcome, double lead);
+  void apply(const StepUnderWay& step, StepOutcome& outcome);
   void count_lacking(const StepUnderWay& step, std::uint64_t before, bool is_common);
   void keep_settled(const StepUnderWay& step, StepOutcome& outcome);
   void warn_if_late(const StepUnderWay& step);

@@ -89,9 +89,7 @@ void TrainedState::settle_batches() {
 void TrainedState::skip_batches(std::uint64_t count) {
   dropped_ += count;
   batches_lost_ += static_cast<double>(count);
-  warnings_.add({"batch",
-                 "A batch had NaN or infinite gradients and was skipped. If most batches do, "
-                 "training has diverged: lower the learning rate."});
+  warnings_.add(bad_batch_warning());
   model_.fetch(model_.statistics);
   repair_buffers();
 }
@@ -173,14 +171,6 @@ StateParts<std::span<const float>> TrainedState::sound_state_of(Fragment& fragme
   return {local->latest_mean(), buffers, {}};
 }
 
-std::vector<float> TrainedState::state(std::span<const float> followed_by) {
-  const auto stream = [&](const ValueSink& sink) {
-    read_state(sink);
-    sink(followed_by);
-  };
-  return collected(stream, plan_.elements + followed_by.size());
-}
-
 // The state has the parameters of all fragments, then their buffers, then their optimizer state.
 void TrainedState::read_state(const ValueSink& sink) {
   std::vector<StateParts<std::span<const float>>> sound;
@@ -216,7 +206,8 @@ void TrainedState::fill_offer(Fragment& fragment) {
 }
 
 std::vector<Values> TrainedState::state_to_offer() {
-  if (fragments_.size() == 1) return {Values(state({}))};
+  const auto whole = [this](const ValueSink& sink) { read_state(sink); };
+  if (fragments_.size() == 1) return {Values(collected(whole, plan_.elements))};
   std::vector<Values> parts(StateParts<Values>().size() * fragments_.size());
   for (Fragment& fragment : fragments_) {
     fill_offer(fragment);

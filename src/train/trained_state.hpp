@@ -66,7 +66,6 @@ class TrainedState {
   double work() const;
   std::uint64_t step_of_state() const;
   bool has_final_state() const;
-  std::vector<float> state(std::span<const float> followed_by);
   void read_state(const ValueSink& sink);
   std::vector<Values> state_to_offer();
   void load_state(std::span<const float> state, std::uint64_t step, Standing standing, double work);

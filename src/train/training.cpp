@@ -1,7 +1,6 @@
 #include "train/training.hpp"
 
 #include <algorithm>
-#include <functional>
 
 #include "base/assert.hpp"
 #include "base/hash.hpp"
@@ -9,15 +8,6 @@
 #include "train/step_builder.hpp"
 
 namespace moshpit {
-namespace {
-
-// On a full grid the first is exact, and in the others nothing travels, but for what a lossy codec
-// makes of groups in several dimensions. With holes each shrinks the spread
-// (docs/results/averaging.md: by (r-1)/(N-1) a round at best), and eight bring it below 1e-3 of
-// what it was.
-constexpr std::uint64_t closing_steps = 8;
-
-}  // namespace
 
 Training::Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, Standing standing,
                    Time now)
@@ -34,7 +24,7 @@ void Training::settle_batches() {
 }
 
 StepRequest Training::begin(const Run& run) {
-  MOSHPIT_ASSERT(state_.under_way().size() < steps_at_once(plan()));
+  MOSHPIT_ASSERT(!is_under_way());
   StepUnderWay step;
   step.number = std::max(latest_step() + 1, run.newest_step);
   step.what = averaged_at(plan(), step.number);
@@ -46,17 +36,9 @@ StepRequest Training::begin(const Run& run) {
   return request;
 }
 
-std::uint64_t Training::last_closing_step() const {
-  return plan().steps + (1 + closing_steps) * plan().fragments - 1;
-}
-
-bool Training::can_join_the_closing(const Run& run) const {
-  return !is_outside_ && std::max(steps_begun(), run.newest_step) < last_closing_step();
-}
-
 // Moshpit SGD hands over its last work with the first closing steps, the others before those.
 std::optional<StepRequest> Training::begin_closing(Run run) {
-  if (steps_begun() >= last_closing_step()) return std::nullopt;
+  if (steps_begun() >= last_closing_step(plan())) return std::nullopt;
   const std::uint64_t first_closing = plan().steps + plan().fragments;
   // A peer that begins the closing and lacks no work has the run's model, even if nobody else
   // comes. The others have to meet somebody.
@@ -82,30 +64,14 @@ void Training::continue_period(const PartialPeriod& period, std::span<const floa
 void Training::take_up(const RunState& downloaded) {
   load_state(std::span(downloaded.values).first(plan().elements), downloaded.step, Standing::level,
              downloaded.work);
-  reach(downloaded.position);
   if (downloaded.work_by_fragment.size() != plan().fragments) return;
   for (Fragment& fragment : state_.fragments()) {
     fragment.lineage.restart(Standing::level, downloaded.work_by_fragment[fragment.index]);
   }
 }
 
-void Training::rebase(const RunState& downloaded) {
-  std::vector<float> changes(parameters());
-  std::vector<LocalWork> waiting;
-  for (Fragment& one : state_.fragments()) {
-    const Range range = one.ranges[0];
-    std::get<OuterSteps>(one.mode).write_change(
-        std::span(changes).subspan(range.begin, range.size()));
-    waiting.push_back(std::exchange(one.waiting, {}));
-  }
-  take_up(downloaded);
-  const std::span<float> own = state_.model().parameters;
-  std::ranges::transform(own, changes, own.begin(), std::minus());
-  for (Fragment& one : state_.fragments()) one.waiting = waiting[one.index];
-}
-
 RunState Training::run_state(std::uint64_t step, std::vector<Values> parts) const {
-  RunState state{step, {}, work(), std::move(parts), position_};
+  RunState state{step, {}, work(), std::move(parts)};
   for (const Fragment& one : state_.fragments())
     state.work_by_fragment.push_back(one.lineage.work());
   return state;

@@ -40,7 +40,7 @@ void TrainingPeer::start(const Checkpoint* checkpoint, Duration timeout) {
 // `own_step`: what this peer has is the run's, as of this step, so that it counts even if others
 // have begun without it, and have nothing to give.
 void TrainingPeer::take_up(Duration timeout, std::optional<std::uint64_t> own_step) {
-  using Standing = Training::Standing;
+  using Standing = SharedState::Standing;
   const std::uint64_t step = peer_.snapshot().step;
   const bool nobody_went_on = peer_.newest_step() == step;
   if (peer_.started_the_run() && nobody_went_on) return offer_own(step);
@@ -143,7 +143,7 @@ std::uint64_t TrainingPeer::checkpoint_step() const {
   return last > 0 ? std::min(training_.step_of_state(), last) : training_.step_of_state();
 }
 
-Training::Run TrainingPeer::run() const {
+RunSeen TrainingPeer::run() const {
   const bool collective = peer_.plan().mode == TrainingMode::collective;
   return {std::max(peer_.newest_step(), run_is_at_), collective && peer_.run_progress().reached,
           RealLoop::since_boot()};
@@ -181,7 +181,7 @@ void TrainingPeer::offer_settled(const StepReport& report) {
   is_behind_ = !due && (!settled || met_nobody(report));
   if (is_behind_) return;
   if (training_.is_final({report.step, {}}) && !training_.has_final_state()) return;
-  if (!settled && training_.standing() != Training::Standing::level) return;
+  if (!settled && training_.standing() != SharedState::Standing::level) return;
   // In auto mode, a peer makes a step after a gap only if no member has what it may lack.
   const bool may_lack = peer_.plan().mode != TrainingMode::automatic;
   if (may_lack && training_.step_of_state() < training_.steps_begun()) return;

@@ -1,24 +1,28 @@
-// TrainingPeer: connects a Training to its Peer. It gets the run's state, offers it to late peers,
-// runs single averaging steps and ends the run. One thread at a time.
+// TrainingPeer: connects a training of any mode to its Peer. It gets the run's state, offers it to
+// late peers, runs single averaging steps and ends the run. One thread at a time.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "moshpit/checkpoint.hpp"
 #include "moshpit/peer.hpp"
 #include "train/attachments.hpp"
-#include "train/training.hpp"
+#include "train/shared_state.hpp"
 
 namespace moshpit {
 
 class TrainingPeer {
  public:
-  // `model` is that of the training.
-  TrainingPeer(Peer& peer, Training& training, const TrainedModel& model)
-      : peer_(peer), training_(training), attachments_(model) {}
+  TrainingPeer(Peer& peer, std::unique_ptr<SharedState> training, Attachments attachments)
+      : peer_(peer),
+        owned_(std::move(training)),
+        training_(*owned_),
+        attachments_(std::move(attachments)) {}
 
   // As Trainer::begin(), or with a checkpoint that fits the plan as Trainer::resume().
   void start(const Checkpoint* checkpoint, Duration timeout);
@@ -34,7 +38,7 @@ class TrainingPeer {
 
   void offer_loaded() { offer_own(training_.steps_begun()); }
 
-  Training::Run run() const;
+  RunSeen run() const;
   std::uint64_t checkpoint_step() const;
 
  private:
@@ -53,7 +57,8 @@ class TrainingPeer {
   void offer(RunState state);
 
   Peer& peer_;
-  Training& training_;
+  std::unique_ptr<SharedState> owned_;
+  SharedState& training_;
   Attachments attachments_;
   Time offer_again_{};
   std::uint64_t run_is_at_ = 0;  // the step that came instead of one that was asked for

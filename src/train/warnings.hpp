@@ -13,6 +13,31 @@
 
 namespace moshpit {
 
+inline TrainingWarning bad_batch_warning() {
+  return {"batch",
+          "A batch had NaN or infinite gradients and was skipped. If most batches do, training has "
+          "diverged: lower the learning rate."};
+}
+
+inline TrainingWarning divergence_warning() {
+  return {"diverged",
+          "This peer's parameters or optimizer state became NaN or infinite, so its work since the "
+          "last averaging step was dropped. If this repeats, training has diverged: lower the "
+          "learning rate."};
+}
+
+inline TrainingWarning newcomer_warning() {
+  return {"newcomer",
+          "This peer does not have the run's model, so its work is dropped. It needs a peer that "
+          "has the model. If all of them are gone, resume from a checkpoint."};
+}
+
+inline TrainingWarning attachments_warning() {
+  return {"attachments",
+          "This peer could not download the run's model and got it by averaging, so it keeps its "
+          "own integer buffers and constants. If those are random, restart this peer."};
+}
+
 class Warnings {
  public:
   void add(TrainingWarning warning) {

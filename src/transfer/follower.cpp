@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <fmt/format.h>
-#include <functional>
 #include <memory>
 #include <utility>
 
@@ -58,16 +57,14 @@ Task<std::optional<RunState>> Follower::first_state() {
 
 Task<std::optional<StepOutcome>> Follower::exchange(StepRequest request) {
   const Time began = network_.loop().now();
-  Transfer transfer{layout_.pieces_of(request.fragment), SharedDraft(request.values.size()),
-                    &request};
+  Transfer transfer{layout_.pieces_of(request.fragment), {}, &request};
   co_await carry(transfer);
   if (transfer.has_failed) co_return std::nullopt;
   cycle_ = (network_.loop().now() - began) * layout_.plan().fragments;
   const Magnitude update = request.submission->provenance.gauges[update_gauge].now;
   const bool was_taken = co_await submit(request.fragment, update, request.weight);
   if (!was_taken) co_return std::nullopt;
-  if (head_.verdict == WorkVerdict::outlier) residuals_.assign(residuals_.size(), {});
-  co_return outcome_of(request, transfer.values.values());
+  co_return outcome_of(request, std::move(transfer.mean));
 }
 
 Task<> Follower::carry(Transfer& transfer) {
@@ -85,33 +82,25 @@ Task<> Follower::carry_pieces(Transfer& transfer) {
   }
 }
 
-ReplicaQuestion Follower::question_for(std::uint32_t index, const StepRequest* request) {
+ReplicaQuestion Follower::question_for(std::uint32_t index, const StepRequest* request) const {
   const ReplicaLayout::Piece& piece = layout_.pieces()[index];
   if (!piece.fragment) return {ReplicaQuestion::Kind::fetch, index};
   ReplicaQuestion question{ReplicaQuestion::Kind::swap, index};
   if (request == nullptr || request->weight == 0) return question;
-  const Values change = request->values.part(piece.offset, piece.range.size());
-  const ChunkTensors tensors = layout_.tensors(piece);
-  const auto owed = std::exchange(residuals_[index], std::vector<float>(change.size()));
-  question.change.resize(encoded_size(tensors, Codec::int1, change.size()));
-  if (encode(tensors, Codec::int1, change, question.change, residuals_[index], owed))
-    return question;
-  residuals_[index].clear();
-  return {ReplicaQuestion::Kind::swap, index};
+  question.changes = ReplicaLayout::encoded(piece, request->submission->change);
+  return question;
 }
 
 bool Follower::take(ByteView answer, const ReplicaLayout::Piece& piece, Transfer& transfer) const {
-  const bool is_mean = transfer.request != nullptr;
-  const auto values =
-      transfer.values.part(is_mean ? piece.offset : piece.range.begin, piece.range.size());
-  std::ranges::fill(values, 0.0F);
-  if (!is_mean && piece.fragment && is_mirrored_[*piece.fragment]) {
-    copy_from(own_, piece.range, values);
+  auto update = decode_piece_update(answer);
+  if (!update) return false;
+  if (transfer.request != nullptr) {
+    return layout_.collect(piece, std::move(update->changes), transfer.mean);
   }
-  const auto update = decode_piece_update(answer);
-  if (!update || !layout_.apply(*update, piece, values)) return false;
-  if (is_mean) std::ranges::transform(values, values.begin(), std::negate());
-  return true;
+  const auto values = transfer.values.part(piece.range.begin, piece.range.size());
+  std::ranges::fill(values, 0.0F);
+  if (piece.fragment && is_mirrored_[*piece.fragment]) copy_from(own_, piece.range, values);
+  return layout_.apply(*update, piece, values);
 }
 
 Task<bool> Follower::submit(std::uint32_t fragment, Magnitude update, double samples) {
@@ -153,24 +142,24 @@ Review Follower::review_of(const StepRequest& request) const {
   return review;
 }
 
-StepOutcome Follower::outcome_of(const StepRequest& request, Values mean) const {
+StepOutcome Follower::outcome_of(const StepRequest& request, Packed mean) const {
   const MemberSet both = MemberSet().set(0).set(1);
   RoundReport round;
   round.time = {request.step, 0};
   round.grid = Grid::fitting(2, 2);
   round.members = {network_.id(), sponsor_};
   round.outcome = RoundOutcome::averaged;
-  round.chunks = {{0, mean.size(), true, both, request.weight}};
+  round.chunks = {{0, mean.elements, true, both, request.weight}};
   round.view = both;
   round.traffic.resize(2);
   round.ended = network_.loop().now();
   round.reducing = round.phases.transfer = cycle_ / layout_.plan().fragments;
   StepOutcome outcome;
   outcome.report = {request.step, {round}, round.reducing};
-  outcome.chunks = {ChunkOutcome::averaged};
-  outcome.chunk_elements = std::max<std::size_t>(mean.size(), 1);
-  outcome.values = std::move(mean);
-  outcome.review = std::make_shared<const Review>(review_of(request));
+  outcome.chunks.assign(mean.chunks.size(), ChunkOutcome::averaged);
+  Review review = review_of(request);
+  review.mean = std::move(mean);
+  outcome.review = std::make_shared<const Review>(std::move(review));
   return outcome;
 }
 

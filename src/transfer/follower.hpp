@@ -14,8 +14,7 @@ namespace moshpit {
 
 class Follower {
  public:
-  Follower(Network& network, const ReplicaLayout& layout)
-      : network_(network), layout_(layout), residuals_(layout.pieces().size()) {}
+  Follower(Network& network, const ReplicaLayout& layout) : network_(network), layout_(layout) {}
 
   // `own`: a replica, or nothing. False if no member takes this peer.
   Task<bool> find_sponsor(RunState own);
@@ -33,27 +32,27 @@ class Follower {
 
  private:
   struct Transfer {
-    Range pieces;  // that are still to be begun
-    SharedDraft values;
+    Range pieces;                          // that are still to be begun
+    SharedDraft values;                    // of the first state
     const StepRequest* request = nullptr;  // null for the first state
+    Packed mean{};
     bool has_failed = false;
   };
 
   Task<> carry(Transfer& transfer);
   Task<> carry_pieces(Transfer& transfer);
-  ReplicaQuestion question_for(std::uint32_t index, const StepRequest* request);
+  ReplicaQuestion question_for(std::uint32_t index, const StepRequest* request) const;
   bool take(ByteView answer, const ReplicaLayout::Piece& piece, Transfer& transfer) const;
   Task<bool> submit(std::uint32_t fragment, Magnitude update, double samples);
   Review review_of(const StepRequest& request) const;
-  StepOutcome outcome_of(const StepRequest& request, Values mean) const;
+  StepOutcome outcome_of(const StepRequest& request, Packed mean) const;
 
   Network& network_;
   const ReplicaLayout& layout_;
   PeerId sponsor_;
   ReplicaHead head_;
-  RunState own_;                               // until the first state is here
-  std::vector<bool> is_mirrored_;              // by fragment of that
-  std::vector<std::vector<float>> residuals_;  // by piece
+  RunState own_;                   // until the first state is here
+  std::vector<bool> is_mirrored_;  // by fragment of that
   Duration cycle_{0};
 };
 

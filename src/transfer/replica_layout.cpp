@@ -1,7 +1,7 @@
 #include "transfer/replica_layout.hpp"
 
 #include <algorithm>
-#include <functional>
+#include <utility>
 
 #include "base/chunk_layout.hpp"
 #include "base/tensor_starts.hpp"
@@ -39,45 +39,66 @@ ReplicaLayout::ReplicaLayout(const RunPlan& plan)
   }
 }
 
-ChunkTensors ReplicaLayout::tensors(const Piece& piece) const {
-  return {tensor_starts_[piece.fragment.value()], piece.offset};
+ChunkShape ReplicaLayout::shape_of(const Piece& piece, std::size_t chunk) const {
+  const std::uint32_t fragment = piece.fragment.value();
+  const ChunkLayout chunks(length_of(plan_, Averaged::change, fragment));
+  return {{tensor_starts_[fragment], chunks.begin(chunk)}, chunks.size(chunk)};
 }
 
 std::vector<EncodedChunk> ReplicaLayout::encoded(const Piece& piece, Codec codec,
+                                                 std::uint32_t seed,
                                                  std::span<const float> change) const {
-  const ChunkLayout chunks(length_of(plan_, Averaged::change, piece.fragment.value()));
   std::vector<EncodedChunk> all;
   for (std::size_t chunk = piece.chunks.begin; chunk < piece.chunks.end; ++chunk) {
-    const ChunkTensors where{tensors(piece).starts, chunks.begin(chunk)};
-    const auto values = change.subspan(where.first - piece.offset, chunks.size(chunk));
-    Bytes bytes(encoded_size(where, codec, values.size()));
-    if (!encode(where, codec, values, bytes, {}, {})) return {};
-    all.push_back({static_cast<std::uint32_t>(chunk), codec, std::move(bytes)});
+    const auto [tensors, elements] = shape_of(piece, chunk);
+    const auto packed =
+        pack(tensors, change.subspan(tensors.first - piece.offset, elements), codec, seed);
+    if (!packed) return {};
+    all.push_back({static_cast<std::uint32_t>(chunk), codec, to_bytes(packed->bytes.view())});
   }
   return all;
+}
+
+std::vector<EncodedChunk> ReplicaLayout::encoded(const Piece& piece, const Packed& change) {
+  std::vector<EncodedChunk> all;
+  for (auto i = piece.chunks.begin; i < std::min(piece.chunks.end, change.chunks.size()); ++i) {
+    const auto& [codec, bytes] = change.chunks[i];
+    if (!bytes.empty())
+      all.push_back({static_cast<std::uint32_t>(i), codec, to_bytes(bytes.view())});
+  }
+  return all;
+}
+
+bool ReplicaLayout::collect(const Piece& piece, std::vector<EncodedChunk> chunks,
+                            Packed& change) const {
+  if (chunks.size() != piece.chunks.size()) return false;
+  change.elements = length_of(plan_, Averaged::change, piece.fragment.value());
+  change.chunks.resize(ChunkLayout(change.elements).count());
+  std::size_t next = piece.chunks.begin;
+  for (auto& [chunk, codec, values] : chunks) {
+    if (chunk != next++ || !is_packed(shape_of(piece, chunk), codec, values)) return false;
+    change.chunks[chunk] = {codec, SharedBytes(std::move(values))};
+  }
+  return true;
 }
 
 bool ReplicaLayout::apply(const PieceUpdate& update, const Piece& piece,
                           std::span<float> values) const {
   if (!update.values.empty() && update.values.size() != values.size_bytes()) return false;
   std::ranges::copy(update.values, std::as_writable_bytes(values).begin());
-  const auto is_subtracted = [&](const EncodedChunk& one) { return subtract(one, piece, values); };
-  if (!std::ranges::all_of(update.changes, is_subtracted)) return false;
+  const auto is_added = [&](const EncodedChunk& one) { return add(one, piece, values); };
+  if (!std::ranges::all_of(update.changes, is_added)) return false;
   const std::uint64_t end = std::clamp(plan_.elements, piece.range.begin, piece.range.end);
   return all_finite(values.first(end - piece.range.begin));  // attachments are any bits
 }
 
-// The arithmetic of OuterOptimizer, so that the bytes are the same.
-bool ReplicaLayout::subtract(const EncodedChunk& change, const Piece& piece,
-                             std::span<float> values) const {
+bool ReplicaLayout::add(const EncodedChunk& change, const Piece& piece,
+                        std::span<float> values) const {
   if (change.chunk < piece.chunks.begin || change.chunk >= piece.chunks.end) return false;
-  const ChunkLayout chunks(length_of(plan_, Averaged::change, piece.fragment.value()));
-  const ChunkTensors where{tensors(piece).starts, chunks.begin(change.chunk)};
-  std::vector<float> mean(chunks.size(change.chunk));
-  if (change.values.size() != encoded_size(where, change.codec, mean.size())) return false;
-  decode(where, change.codec, change.values, mean);
-  const std::span<float> own = values.subspan(where.first - piece.offset, mean.size());
-  std::ranges::transform(own, mean, own.begin(), std::minus());
+  const ChunkShape shape = shape_of(piece, change.chunk);
+  if (!is_packed(shape, change.codec, change.values)) return false;
+  add_packed(shape.tensors, {change.codec, change.values, 1},
+             values.subspan(shape.tensors.first - piece.offset, shape.elements));
   return true;
 }
 

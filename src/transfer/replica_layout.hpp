@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/fragments.hpp"
-#include "codec/by_tensor.hpp"
+#include "codec/packing.hpp"
 #include "moshpit/peer.hpp"
 #include "wire/replica_messages.hpp"
 
@@ -33,16 +33,20 @@ class ReplicaLayout {
   Range pieces_of(std::uint32_t fragment) const { return of_fragment_[fragment]; }
 
   // These require a piece of an anchor.
-  ChunkTensors tensors(const Piece& piece) const;
   // Empty if a value is not finite.
-  std::vector<EncodedChunk> encoded(const Piece& piece, Codec codec,
+  std::vector<EncodedChunk> encoded(const Piece& piece, Codec codec, std::uint32_t seed,
                                     std::span<const float> change) const;
+  // The piece's chunks of a fragment's change, without the empty ones.
+  static std::vector<EncodedChunk> encoded(const Piece& piece, const Packed& change);
+  // The reverse. False unless they are all chunks of the piece, and sound.
+  bool collect(const Piece& piece, std::vector<EncodedChunk> chunks, Packed& change) const;
 
   // False if the update does not fit the piece, or is not finite. The values are then unspecified.
   bool apply(const PieceUpdate& update, const Piece& piece, std::span<float> values) const;
 
  private:
-  bool subtract(const EncodedChunk& change, const Piece& piece, std::span<float> values) const;
+  ChunkShape shape_of(const Piece& piece, std::size_t chunk) const;
+  bool add(const EncodedChunk& change, const Piece& piece, std::span<float> values) const;
 
   RunPlan plan_;
   std::vector<std::vector<std::size_t>> tensor_starts_;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "wire/chunk.hpp"
-
 namespace moshpit {
 namespace {
 
@@ -19,12 +17,10 @@ std::size_t ResultLog::capacity() const {
   return std::clamp(affordable_log, whole / 4, whole);
 }
 
-void ResultLog::add(std::uint64_t step, std::vector<SharedBytes> frames, Time now) {
+void ResultLog::add(std::uint64_t step, Packed mean, Time now) {
   if (step <= since_ || entries_.contains(step)) return;
-  Entry& entry = entries_[step] = {std::move(frames), now};
-  for (const SharedBytes& frame : entry.frames) {
-    if (!frame.empty()) entry.bytes += frame.view().size() - result_header_size;
-  }
+  Entry& entry = entries_[step] = {std::move(mean), now};
+  for (const PackedChunk& chunk : entry.mean.chunks) entry.bytes += chunk.bytes.view().size();
   bytes_ += entry.bytes;
   while (bytes_ > capacity() || entries_.size() > most_entries)
     forget_until(entries_.begin()->first);
@@ -70,13 +66,10 @@ std::optional<std::vector<EncodedChunk>> ResultLog::results(const ReplicaLayout:
   for (const auto& [number, entry] : entries_) {
     const bool is_wanted = number > step && number <= replica_.step;
     if (!is_wanted || fragment_at(layout_.plan(), number) != piece.fragment) continue;
-    for (auto i = piece.chunks.begin; i < std::min(piece.chunks.end, entry.frames.size()); ++i) {
-      const auto result = decode_chunk(entry.frames[i].view());
-      if (!result) continue;
-      const ByteView values = result->values;
-      bytes += values.size();
+    for (EncodedChunk& result : ReplicaLayout::encoded(piece, entry.mean)) {
+      bytes += result.values.size();
       if (bytes > piece.range.size() * sizeof(float)) return std::nullopt;
-      all.push_back({result->header.chunk, result->header.codec, {values.begin(), values.end()}});
+      all.push_back(std::move(result));
     }
   }
   return all;

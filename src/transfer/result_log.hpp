@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/shared_bytes.hpp"
+#include "base/packed.hpp"
 #include "transfer/replica_layout.hpp"
 
 namespace moshpit {
@@ -17,8 +17,8 @@ class ResultLog {
  public:
   explicit ResultLog(const ReplicaLayout& layout) : layout_(layout) {}
 
-  // The frame of each chunk that the step subtracts from the anchor; empty ones change nothing.
-  void add(std::uint64_t step, std::vector<SharedBytes> frames, Time now);
+  // What the step adds to the anchor.
+  void add(std::uint64_t step, Packed mean, Time now);
   // The replica was changed in another way in this step.
   void forget_until(std::uint64_t step);
   // Requires: is_replica(), and that the log has heard of all its steps.
@@ -36,7 +36,7 @@ class ResultLog {
 
  private:
   struct Entry {
-    std::vector<SharedBytes> frames;
+    Packed mean;
     Time time;
     std::size_t bytes = 0;
   };

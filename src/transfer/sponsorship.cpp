@@ -16,7 +16,7 @@ constexpr std::uint64_t oldest_work = 100;
 Sponsorship::Sponsorship(const ReplicaLayout& layout, const RunState& replica,
                          const Fingerprints& theirs, Time now)
     : layout_(layout),
-      changes_(layout.pieces().size()),
+      changes_(layout.plan().fragments),
       visits_(layout.plan().fragments, {replica.step, now}) {
   const Fingerprints own = fingerprints_of(replica);
   for (const ReplicaLayout::Piece& piece : layout.pieces()) {
@@ -33,11 +33,10 @@ std::optional<PieceUpdate> Sponsorship::swap_piece(ReplicaQuestion question,
   const ReplicaLayout::Piece& piece = layout_.pieces()[question.index];
   if (!piece.fragment) return std::nullopt;
   const std::size_t size = piece.range.size();
-  const ChunkTensors tensors = layout_.tensors(piece);
-  const bool is_whole = question.change.size() == encoded_size(tensors, Codec::int1, size) &&
-                        all_finite(tensors, Codec::int1, question.change, size);
-  if (!is_whole && !question.change.empty()) return std::nullopt;
-  changes_[question.index] = std::move(question.change);
+  const bool has_work = !question.changes.empty();
+  if (has_work && !layout_.collect(piece, std::move(question.changes), changes_[*piece.fragment])) {
+    return std::nullopt;
+  }
 
   Values& kept = mirror_[question.index];
   const Codec codec = kept.empty() ? Codec::int8 : Codec::int1;
@@ -45,8 +44,8 @@ std::optional<PieceUpdate> Sponsorship::swap_piece(ReplicaQuestion question,
   mirror.resize(size);
   std::vector<float> change(size);
   copy_from(replica, piece.range, change);
-  std::ranges::transform(mirror, change, change.begin(), std::minus());
-  PieceUpdate update{replica.step, {}, layout_.encoded(piece, codec, change)};
+  std::ranges::transform(change, mirror, change.begin(), std::minus());
+  PieceUpdate update{replica.step, {}, layout_.encoded(piece, codec, ++swaps_, change)};
   if (update.changes.empty() || !layout_.apply(update, piece, mirror)) return std::nullopt;
   kept = std::move(mirror);
   return update;
@@ -62,16 +61,12 @@ bool Sponsorship::is_outlier(const Magnitude& update, const Gauge& own) const {
 WorkVerdict Sponsorship::submit(const ReplicaQuestion& question, const Provenance& latest,
                                 std::uint64_t step, Time now) {
   const Visit before = std::exchange(visits_[question.index], {step, now});
-  FollowerWork work{question.index,
-                    {},
+  FollowerWork work{question.index, std::exchange(changes_[question.index], {}),
                     std::min(question.samples, layout_.plan().weight_limit),
                     now - before.time + Duration{1}};
-  const Range range = layout_.pieces_of(question.index);
-  for (auto i = range.begin; i < range.end; ++i) {
-    if (changes_[i].empty()) return WorkVerdict::counts;  // it had no work
-    const ReplicaLayout::Piece& piece = layout_.pieces()[i];
-    work.pieces.push_back({{piece.offset, piece.offset + piece.range.size()},
-                           SharedBytes(std::exchange(changes_[i], {}))});
+  const auto is_missing = [](const PackedChunk& chunk) { return chunk.bytes.empty(); };
+  if (work.change.empty() || std::ranges::any_of(work.change.chunks, is_missing)) {
+    return WorkVerdict::counts;  // it had no work
   }
   if (is_outlier(question.update, latest.gauges[update_gauge])) return WorkVerdict::outlier;
   if (step > before.step + oldest_work * visits_.size()) return WorkVerdict::too_old;

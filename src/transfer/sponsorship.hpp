@@ -35,10 +35,11 @@ class Sponsorship {
   bool is_outlier(const Magnitude& update, const Gauge& own) const;
 
   const ReplicaLayout& layout_;
-  std::vector<Values> mirror_;  // by piece; empty for zeros
-  std::vector<Bytes> changes_;  // by piece, until they are submitted
-  std::vector<Visit> visits_;   // the latest of each fragment
+  std::vector<Values> mirror_;   // by piece; empty for zeros
+  std::vector<Packed> changes_;  // by fragment, until they are submitted
+  std::vector<Visit> visits_;    // the latest of each fragment
   std::vector<FollowerWork> work_;
+  std::uint32_t swaps_ = 0;  // gives each difference another rotation
 };
 
 }  // namespace moshpit

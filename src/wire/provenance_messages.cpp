@@ -31,6 +31,27 @@ void write_tempo(const Tempo& tempo, wire::Tempo& message) {
   for (const auto cost : sent_costs) message.add_costs(static_cast<float>(tempo.costs.*cost));
   message.set_codec(static_cast<std::uint32_t>(tempo.codec));
   message.set_position(tempo.position);
+  const Stride& stride = tempo.stride;
+  message.mutable_change()->Add(stride.change.begin(), stride.change.end());
+  message.set_steps(stride.steps);
+  message.set_fastest_steps(stride.fastest_steps);
+  message.set_fastest_length(stride.fastest_length);
+  message.set_moments(tempo.moments);
+  message.set_lacks_moments(tempo.lacks_moments);
+  message.set_delays_moments(tempo.delays_moments);
+}
+
+// Numbers that make no sense count as no change.
+Stride read_stride(const wire::Tempo& message) {
+  Stride stride{{}, message.steps(), message.fastest_steps(), message.fastest_length()};
+  const auto is_finite = [](float number) { return std::isfinite(number); };
+  if (message.change_size() != std::ssize(stride.change) ||
+      !std::ranges::all_of(message.change(), is_finite) || !is_amount(stride.steps) ||
+      !is_amount(stride.fastest_steps) || !is_amount(stride.fastest_length)) {
+    return {};
+  }
+  std::ranges::copy(message.change(), stride.change.begin());
+  return stride;
 }
 
 // The bounds keep a cadence within the range of its integers.
@@ -42,7 +63,13 @@ std::optional<Tempo> read_tempo(const wire::Tempo& message) {
       !std::ranges::all_of(message.costs(), is_amount)) {
     return std::nullopt;
   }
-  Tempo tempo{{}, *codec, message.position()};
+  Tempo tempo{.costs = {},
+              .codec = *codec,
+              .position = message.position(),
+              .stride = read_stride(message),
+              .moments = message.moments(),
+              .lacks_moments = message.lacks_moments(),
+              .delays_moments = message.delays_moments()};
   int next = 0;
   for (const auto cost : sent_costs) {
     const double most = cost == &Costs::bytes ? most_bytes : most_seconds;
@@ -67,7 +94,9 @@ Bytes encode(const Provenance& provenance) {
       message.add_gauges(magnitude.scale);
     }
   }
-  message.set_optimizer_settings(provenance.optimizer_settings.substr(0, optimizer_settings_limit));
+  // Only collective runs compare settings, and a note has no room for them beside a tempo.
+  const std::size_t settings_size = provenance.tempo ? 0 : optimizer_settings_limit;
+  message.set_optimizer_settings(provenance.optimizer_settings.substr(0, settings_size));
   message.set_history(provenance.history);
   message.set_weight(provenance.weight);
   message.set_is_mean(provenance.is_mean);

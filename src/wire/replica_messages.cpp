@@ -14,6 +14,27 @@ constexpr double longest_period = 1e6;  // so that a Duration can hold it
 
 bool is_quantity(double number) { return number >= 0 && std::isfinite(number); }
 
+template <class Message>
+void write_changes(const std::vector<EncodedChunk>& changes, Message& message) {
+  for (const EncodedChunk& change : changes) {
+    wire::EncodedChunk& one = *message.add_changes();
+    one.set_chunk(change.chunk);
+    one.set_codec(static_cast<std::uint32_t>(change.codec));
+    one.set_values(std::string(as_text(change.values)));
+  }
+}
+
+template <class Message>
+std::optional<std::vector<EncodedChunk>> read_changes(const Message& message) {
+  std::vector<EncodedChunk> changes;
+  for (const wire::EncodedChunk& one : message.changes()) {
+    const auto codec = codec_numbered(one.codec());
+    if (!codec || one.values().empty()) return std::nullopt;
+    changes.push_back({one.chunk(), *codec, to_bytes(one.values())});
+  }
+  return changes;
+}
+
 }  // namespace
 
 Bytes encode(const ReplicaQuestion& question) {
@@ -22,7 +43,7 @@ Bytes encode(const ReplicaQuestion& question) {
   message.set_index(question.index);
   if (question.step) message.set_step(*question.step);
   message.mutable_fingerprints()->Add(question.fingerprints.begin(), question.fingerprints.end());
-  message.set_change(std::string(as_text(question.change)));
+  write_changes(question.changes, message);
   message.set_norm(question.update.norm);
   message.set_scale(question.update.scale);
   message.set_samples(question.samples);
@@ -37,11 +58,13 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
       !is_quantity(message.scale()) || !is_quantity(message.samples())) {
     return std::nullopt;
   }
+  auto changes = read_changes(message);
+  if (!changes) return std::nullopt;
   return ReplicaQuestion{static_cast<Kind>(message.kind()),
                          message.index(),
                          message.has_step() ? std::optional(message.step()) : std::nullopt,
                          {message.fingerprints().begin(), message.fingerprints().end()},
-                         to_bytes(message.change()),
+                         *std::move(changes),
                          {message.norm(), message.scale()},
                          message.samples()};
 }
@@ -84,12 +107,7 @@ Bytes encode(const PieceUpdate& update) {
   message.set_is_valid(true);
   message.set_step(update.step);
   message.set_values(std::string(as_text(update.values)));
-  for (const EncodedChunk& change : update.changes) {
-    wire::EncodedChunk& one = *message.add_changes();
-    one.set_chunk(change.chunk);
-    one.set_codec(static_cast<std::uint32_t>(change.codec));
-    one.set_values(std::string(as_text(change.values)));
-  }
+  write_changes(update.changes, message);
   return serialise(message);
 }
 
@@ -98,13 +116,9 @@ std::optional<PieceUpdate> decode_piece_update(ByteView bytes) {
   if (!parse_long(message, bytes) || !message.is_valid() || message.step() > step_limit) {
     return std::nullopt;
   }
-  PieceUpdate update{message.step(), to_bytes(message.values())};
-  for (const wire::EncodedChunk& one : message.changes()) {
-    const auto codec = codec_numbered(one.codec());
-    if (!codec || one.values().empty()) return std::nullopt;
-    update.changes.push_back({one.chunk(), *codec, to_bytes(one.values())});
-  }
-  return update;
+  auto changes = read_changes(message);
+  if (!changes) return std::nullopt;
+  return PieceUpdate{message.step(), to_bytes(message.values()), *std::move(changes)};
 }
 
 }  // namespace moshpit

@@ -14,6 +14,13 @@ namespace moshpit {
 
 using Fingerprints = std::vector<std::uint64_t>;  // of each fragment's anchor
 
+// A packed chunk on the wire.
+struct EncodedChunk {
+  std::uint32_t chunk = 0;  // of its fragment
+  Codec codec = Codec::int1;
+  Bytes values;
+};
+
 struct ReplicaQuestion {
   enum class Kind : std::uint8_t {
     // On Protocol::replica. The answer is a ReplicaHead.
@@ -23,14 +30,14 @@ struct ReplicaQuestion {
     late,    // a message without an answer: the receiver was late in round `index` of `step`
     // On Protocol::pieces. The answer is a PieceUpdate.
     fetch,  // piece `index`, which the asker has as of `step`, or not at all
-    swap,   // a follower's `change` to piece `index`, if any, for that of the run
+    swap,   // a follower's `changes` to piece `index`, if any, for that of the run
   };
 
   Kind kind = Kind::head;
   std::uint32_t index = 0;
   std::optional<std::uint64_t> step{};
   Fingerprints fingerprints{};
-  Bytes change{};  // in int1
+  std::vector<EncodedChunk> changes{};
   Magnitude update{};
   double samples = 0;
 };
@@ -49,13 +56,7 @@ struct ReplicaHead {
   double period = 0;  // the members', in seconds
 };
 
-struct EncodedChunk {
-  std::uint32_t chunk = 0;  // of its fragment
-  Codec codec = Codec::int1;
-  Bytes values;
-};
-
-// Brings a piece to `step`: `values` replace it, if there are any, and the changes are subtracted.
+// Brings a piece to `step`: `values` replace it, if there are any, and the changes are added.
 struct PieceUpdate {
   std::uint64_t step = 0;
   Bytes values{};  // fp32

@@ -36,7 +36,7 @@ std::vector<double> losses_of(FleetOptions options, std::size_t peers, double ta
   }
   fmt::print("{:2} peers on grid {}: loss {:.4f} after {} averaging steps. {}\n", peers,
              fleet.peer(0).participant().averager().grid().text(), losses.back(),
-             fleet.peer(0).training().steps_begun(),
+             fleet.peer(0).shared().steps_begun(),
              fleet.peer(0).auto_training().cadence().value_or(Cadence()).sentence());
   return losses;
 }

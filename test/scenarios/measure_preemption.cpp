@@ -18,7 +18,7 @@ double steps_kept(const Trainee& peer, bool dies) {
   if (!peer.trains()) return 0;
   const AutoTraining& training = peer.auto_training();
   const std::uint64_t steps = dies ? training.local_steps_given() : training.local_steps();
-  return static_cast<double>(steps) - training.batches_lost();
+  return static_cast<double>(steps) - training.mishaps().batches_lost;
 }
 
 void measure(std::uint64_t seed, std::size_t peers, Duration length) {

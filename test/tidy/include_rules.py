@@ -52,7 +52,7 @@ LIBRARIES = [
      # entropy.cpp: OpenSSL gives no random bytes where it may only use FIPS 140.
      # spill_file.cpp, shared_draft.cpp: nor has it mapped files and huge pages.
      # door.cpp: nor has it thread priorities. background_work.cpp: nor process ids.
-     r"src/train/background_work\.cpp$|"
+     r"src/auto/background_work\.cpp$|"
      r"src/(loop|net)/.*\.cpp$|src/checkpoint/system_files\.cpp$|src/peer/door\.cpp$|"
      r"src/base/(entropy|spill_file|shared_draft)\.cpp$|web/(http_server|live_page)\.cpp$|"
      + PROGRAMS),

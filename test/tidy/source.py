@@ -7,11 +7,14 @@ from pathlib import PurePosixPath
 TEST_FOLDERS = ("test", "fuzz")
 
 
+SAME_LAYER = {"auto": "train"}  # folders of src/ that belong to another one's layer
+
+
 def area_of_path(path):
     """The layer for src/LAYER/..., models/KIND for models/KIND/..., else the top folder."""
     parts = PurePosixPath(path).parts
     if len(parts) > 2 and parts[0] in ("src", "models"):
-        return parts[1] if parts[0] == "src" else f"models/{parts[1]}"
+        return SAME_LAYER.get(parts[1], parts[1]) if parts[0] == "src" else f"models/{parts[1]}"
     return parts[0]
 
 

@@ -1,0 +1,84 @@
+#include "sim/training/convex_trial.hpp"
+
+#include <algorithm>
+#include <array>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <memory>
+
+#include "sim/training/auto_fleet.hpp"
+#include "sim/training/convex_model.hpp"
+
+namespace moshpit::sim {
+namespace {
+
+constexpr std::uint64_t convex_steps = 400;
+// Of the first loss. One machine has converged below the first, and a fleet below the second.
+constexpr double converged_alone = 0.05;
+constexpr double converged_together = 0.1;
+
+// The worst of three, because a lucky run near the edge of stability is no convergence.
+double loss_alone(const ConvexProblem& problem) {
+  double worst = 0;
+  for (std::uint64_t data = 1; data <= 3; ++data) {
+    ConvexModel model(problem, Random(data));
+    for (std::uint64_t step = 0; step < convex_steps; ++step) {
+      model.compute_gradients();
+      model.step();
+    }
+    if (!(model.validation_loss() <= worst)) worst = model.validation_loss();
+    if (!(worst < converged_alone)) break;
+  }
+  return worst;
+}
+
+// False if there is none.
+bool choose_lr(ConvexProblem& problem, bool is_highest) {
+  constexpr int halvings = 16;
+  problem.lr = 1;
+  for (int i = 0; !(loss_alone(problem) < converged_alone); ++i, problem.lr /= 2) {
+    if (i == halvings) return false;
+  }
+  ConvexProblem lower = problem;
+  lower.lr /= 4;
+  if (!is_highest && loss_alone(lower) < converged_alone) problem = lower;
+  return true;
+}
+
+// The links make periods of 1 to about 30 steps.
+FleetOptions draw_fleet(Random& random, std::size_t peers) {
+  constexpr std::array speeds{1.0, 0.5, 0.25, 0.1};
+  constexpr std::array bulk_weights{1.0, 1.2e3, 4e3, 1e4};
+  FleetOptions options{.speeds = {1}, .steps = convex_steps, .seed = random.next()};
+  const bool is_equal = random.chance(0.5);
+  while (options.speeds.size() < peers) {
+    options.speeds.push_back(is_equal ? 1 : speeds.at(random.below(speeds.size())));
+  }
+  options.network = slow_links();
+  options.network.bulk_weight = bulk_weights.at(random.below(bulk_weights.size()));
+  options.pauses_a_step = random.chance(0.3) ? 0.01 : 0;
+  return options;
+}
+
+}  // namespace
+
+bool ConvexOutcome::has_converged() const { return fleet < converged_together; }
+
+std::optional<ConvexOutcome> run_convex_trial(std::uint64_t seed,
+                                              std::optional<std::size_t> peers) {
+  Random random(seed);
+  ConvexProblem problem = ConvexProblem::draw(random);
+  if (!choose_lr(problem, random.chance(0.5))) return std::nullopt;
+  const std::size_t drawn = 2 + random.below(5);
+  FleetOptions options = draw_fleet(random, peers.value_or(drawn));
+  options.model = [&](Random data) { return std::make_unique<ConvexModel>(problem, data); };
+  AutoFleet fleet(options);
+  const bool has_finished = fleet.finish();
+  const double period =
+      fleet.peer(0).auto_training().cadence().value_or(Cadence()).period_in_steps();
+  return ConvexOutcome{loss_alone(problem), has_finished ? fleet.model(0).validation_loss() : 1,
+                       fmt::format("{}; speeds {}, period {:.1f}{}", problem.text(), options.speeds,
+                                   period, options.pauses_a_step > 0 ? ", pauses" : "")};
+}
+
+}  // namespace moshpit::sim

@@ -1,0 +1,52 @@
+// CostMeter: measures one peer's Costs in auto mode. They are medians, so that a failed round or a
+// validation does not change the cadence. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "auto/recent_values.hpp"
+#include "base/costs.hpp"
+#include "moshpit/peer.hpp"
+
+namespace moshpit {
+
+class CostMeter {
+ public:
+  explicit CostMeter(std::uint32_t fragments) : fragments_(fragments) {}
+
+  void local_step_ended(Time now);
+  // The training thread took so long for an exchange in which it handed over so many fragments.
+  void exchanged(Duration took, std::size_t handed_over);
+  // `computing`: the time that it took to begin and to settle a step.
+  void step_ended(const StepOutcome& outcome, Duration computing);
+
+  Costs costs() const;
+  Duration local_step() const { return from_seconds(local_steps_.median()); }
+  Duration averaging_step() const { return from_seconds(steps_.median()); }
+
+ private:
+  static constexpr std::size_t few = 5;
+  static constexpr std::size_t several = 15;
+  // A busy link's round trips include the run's own queues, so the least of many counts.
+  static constexpr std::size_t many = 256;
+
+  void follow_group(const RoundReport& round);
+
+  double fragments_;
+  std::size_t members_ = 0;
+  std::optional<Time> latest_local_step_;
+  Duration copied_{0};  // since copying_ last got a value
+  double handed_over_ = 0;
+  RecentValues local_steps_{few};
+  RecentValues copying_{few};
+  RecentValues steps_{several};
+  RecentValues computing_{several};
+  RecentValues latency_{several};
+  RecentValues sending_{several};
+  RecentValues bytes_{several};
+  RecentValues round_trips_{many};
+};
+
+}  // namespace moshpit

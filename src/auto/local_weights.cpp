@@ -1,0 +1,97 @@
+#include "auto/local_weights.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace moshpit {
+namespace {
+
+// For a smaller model a callback costs more than the copy, so one call serves several fragments.
+constexpr std::size_t copied_at_once = std::size_t{1} << 22;
+
+}  // namespace
+
+// The least that fetch takes, and that contains these fragments.
+std::span<float> LocalWeights::part(std::uint32_t first, std::uint32_t last) const {
+  if (!model_.fetches_ranges) return model_.parameters;
+  const std::size_t begin = shapes_.range(first).begin;
+  return model_.parameters.subspan(begin, shapes_.range(last).end - begin);
+}
+
+std::vector<Values> LocalWeights::read() const {
+  std::vector<Values> copies;
+  for (std::uint32_t i = 0; i < shapes_.count(); ++i) {
+    if (i == 0 || model_.fetches_ranges) model_.fetch(part(i, i));
+    const auto own = model_.parameters.subspan(shapes_.range(i).begin, shapes_.range(i).size());
+    copies.push_back(Values::written(
+        own.size(), {}, [&](std::span<float> copy) { std::ranges::copy(own, copy.begin()); }));
+  }
+  return copies;
+}
+
+void LocalWeights::write(std::span<const float> weights) const {
+  for (std::uint32_t i = 0; i < (model_.fetches_ranges ? shapes_.count() : 1); ++i) {
+    const std::span<float> own = part(i, i);
+    model_.fetch(own);
+    std::ranges::copy(weights.subspan(shapes_.range(i).begin, own.size()), own.begin());
+    model_.store(own);
+  }
+}
+
+std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& orders) {
+  std::vector<std::uint32_t> wanted;
+  for (std::uint32_t i = 0; i < orders.size(); ++i) {
+    if (orders[i]) wanted.push_back(i);
+  }
+  if (wanted.empty()) return 0;
+  const auto pieces = model_.parameters_in_place ? model_.parameters_in_place() : WeightPieces();
+  const bool is_small = model_.parameters.size() <= copied_at_once;
+  if (pieces.empty() && !model_.device && (is_small || !model_.fetches_ranges)) {
+    pass_by_copy(changes, orders, wanted.front(), wanted.back());
+    return std::exchange(passed_, 0);
+  }
+  for (const std::uint32_t i : wanted) {
+    const PassOrder order = orders[i].value_or(PassOrder());
+    if (!pieces.empty()) {
+      pass_over(changes[i], pieces, order);
+    } else if (model_.device && order.kind == PassOrder::Kind::apply) {
+      apply_on_device(changes[i], i, *model_.device);
+    } else {
+      pass_by_copy(changes, orders, i, i);
+    }
+  }
+  return std::exchange(passed_, 0);
+}
+
+bool LocalWeights::pass_over(OwnChange& change, const WeightPieces& pieces,
+                             const PassOrder& order) {
+  const bool has_changed = change.pass(pieces, order);
+  if (has_changed) passed_ += change.base().size();
+  if (order.kind != PassOrder::Kind::apply) passed_ += change.base().size();
+  return has_changed;
+}
+
+void LocalWeights::pass_by_copy(std::span<OwnChange> changes, const Orders& orders,
+                                std::uint32_t first, std::uint32_t last) {
+  const std::span<float> values = part(first, last);
+  model_.fetch(values);
+  if (model_.has_failed()) return;
+  bool has_changed = false;
+  for (std::uint32_t i = first; i <= last; ++i) {
+    const std::optional<PassOrder>& order = orders[i];
+    if (order) has_changed = pass_over(changes[i], {model_.parameters}, *order) || has_changed;
+  }
+  if (has_changed) model_.store(values);
+}
+
+// Applying only adds to the weights, so it needs neither a read nor a wait.
+void LocalWeights::apply_on_device(OwnChange& change, std::uint32_t fragment,
+                                   const DeviceCallbacks& device) {
+  if (model_.has_failed()) return;
+  const std::span<float> values = part(fragment, fragment);
+  const float kept = change.is_discarded() ? 0 : 1;
+  std::ranges::fill(values, 0.0F);
+  if (pass_over(change, {model_.parameters}, {})) device.blend(values, kept);
+}
+
+}  // namespace moshpit

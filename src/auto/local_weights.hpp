@@ -1,0 +1,46 @@
+// LocalWeights: makes the passes of the training side over a model, wherever its weights lie: in
+// main memory, behind fetch and store, or on a device. Pure.
+//
+// The averaging side may run during any callback of the model.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "auto/fragment_shapes.hpp"
+#include "auto/own_change.hpp"
+#include "moshpit/trained_model.hpp"
+
+namespace moshpit {
+
+class LocalWeights {
+ public:
+  // One for each fragment. Nothing leaves the fragment out.
+  using Orders = std::vector<std::optional<PassOrder>>;
+
+  // The arguments outlive it.
+  LocalWeights(const FragmentShapes& shapes, const TrainedModel& model)
+      : shapes_(shapes), model_(model) {}
+
+  // A copy of each fragment's weights.
+  std::vector<Values> read() const;
+  void write(std::span<const float> weights) const;
+  // Returns over how many values it has passed, once for applying and once for packing.
+  std::size_t pass(std::span<OwnChange> changes, const Orders& orders);
+
+ private:
+  std::span<float> part(std::uint32_t first, std::uint32_t last) const;
+  bool pass_over(OwnChange& change, const WeightPieces& pieces, const PassOrder& order);
+  void pass_by_copy(std::span<OwnChange> changes, const Orders& orders, std::uint32_t first,
+                    std::uint32_t last);
+  void apply_on_device(OwnChange& change, std::uint32_t fragment, const DeviceCallbacks& device);
+
+  const FragmentShapes& shapes_;
+  const TrainedModel& model_;
+  std::size_t passed_ = 0;
+};
+
+}  // namespace moshpit

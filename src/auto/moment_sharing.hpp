@@ -1,0 +1,48 @@
+// MomentSharing: decides when the peers average the summaries of their optimizers' second moments
+// (TrainedModel::second_moments), and carries them between the two sides. Pure.
+//
+// Adam divides each peer's gradients by that peer's own moments. Peers that lack a class then push
+// its weights away as hard as the one that has it pulls them, and outvote it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/provenance.hpp"
+#include "moshpit/trained_model.hpp"
+
+namespace moshpit {
+
+class MomentSharing {
+ public:
+  // The model outlives it.
+  explicit MomentSharing(const TrainedModel& model) : model_(model) {}
+
+  // --- the averaging side ---
+
+  // Adds this peer's summary to a step, if it is ready. Requires: the submission has a tempo.
+  void submit(Submission& submission, double weight) const;
+  // Requires: the review has a tempo.
+  void step_ended(const Review& review);
+
+  // --- the training side; the averaging side may run during the model's callbacks ---
+
+  // Gives the model a mean that has arrived, and reads its summary if that is due.
+  void exchange();
+  // The optimizer has been reset.
+  void restart();
+
+ private:
+  bool is_due() const;
+
+  const TrainedModel& model_;
+  Values own_;
+  Values mean_;
+  std::uint64_t position_ = 0;   // as the groups have agreed on it
+  std::uint64_t shared_at_ = 0;  // likewise
+  std::size_t bytes_since_ = 0;  // of the means since then
+  bool has_shared_ = false;
+  bool is_asked_ = false;
+};
+
+}  // namespace moshpit

@@ -1,0 +1,104 @@
+#include "auto/own_change.hpp"
+
+#include <gtest/gtest.h>
+
+#include "base/norms.hpp"
+#include "base/random.hpp"
+
+namespace moshpit {
+namespace {
+
+class OwnChangeTest : public ::testing::Test {
+ protected:
+  static constexpr std::size_t size = 600;
+
+  void train(float move) {
+    for (float& weight : weights) weight += move * static_cast<float>(1 + random.normal());
+    change.local_step_ended();
+  }
+  void pass(PassOrder::Kind kind) {
+    const std::span all(weights);
+    change.pass({all.first(100), all.subspan(100)}, {kind, Codec::int1, ++seed});
+  }
+  PackedWork send() {
+    pass(PassOrder::Kind::pack);
+    return change.take_work().value();
+  }
+  // The mean is this peer's own work.
+  void average(const PackedWork& work, Merge merge = {}) {
+    for (std::size_t i = 0; i < shapes.size(); ++i) {
+      const PackedChunk& chunk = work.change.chunks[i];
+      add_packed({}, {chunk.codec, chunk.bytes.view(), 1},
+                 std::span(anchor).subspan(shapes[i].tensors.first, shapes[i].elements));
+    }
+    change.step_ended(anchor, work.change, merge);
+  }
+
+  std::vector<ChunkShape> shapes = chunk_shapes(size, {});
+  std::vector<float> weights = std::vector<float>(size);
+  std::vector<float> anchor = weights;
+  OwnChange change{{0, size}, shapes, anchor};
+  Random random{1};
+  std::uint32_t seed = 0;
+};
+
+TEST_F(OwnChangeTest, WhatPackingLeavesOutStaysInTheWeightsAndIsSentLater) {
+  train(1);
+  const std::vector<float> trained = weights;
+  for (int turn = 0; turn < 20; ++turn) average(send());
+  pass(PassOrder::Kind::apply);
+  EXPECT_LT(distance_between(weights, trained), 1e-3);
+  EXPECT_LT(distance_between(anchor, trained), 1e-2);
+}
+
+TEST_F(OwnChangeTest, WorkThatIsUnderWayIsNotPackedAgain) {
+  train(1);
+  const PackedWork first = send();
+  pass(PassOrder::Kind::pack);
+  average(first);
+  average(change.take_work().value());
+  EXPECT_LT(distance_between(anchor, weights), 0.45 * norm_of(weights));
+}
+
+TEST_F(OwnChangeTest, AFailedStepLosesNothing) {
+  train(1);
+  const std::vector<float> trained = weights;
+  send();
+  change.step_failed();
+  EXPECT_FALSE(change.has_news());
+  average(change.take_work().value());
+  pass(PassOrder::Kind::apply);
+  EXPECT_LT(distance_between(weights, trained), 1e-3);
+}
+
+TEST_F(OwnChangeTest, TheLeadFollowsTheMeanAndIsNoFreshWork) {
+  train(1);
+  std::vector<float> expected = weights;
+  average(send(), {0.6, 0.5});
+  for (std::size_t i = 0; i < size; ++i) expected[i] += anchor[i] / 2;
+  const PackedWork next = send();
+  EXPECT_LT(distance_between(weights, expected), 1e-3);
+  EXPECT_LT(norm_of(next.fresh), 1e-3);
+}
+
+TEST_F(OwnChangeTest, ThePullTakesAPartOfTheWayToTheMean) {
+  std::ranges::fill(anchor, 10.0F);
+  change.step_ended(anchor, {}, {0.6, 0});
+  pass(PassOrder::Kind::apply);
+  EXPECT_NEAR(weights[0], 6, 1e-5);
+}
+
+TEST_F(OwnChangeTest, ARepairKeepsTheWorkAndGetsNoLead) {
+  train(1);
+  std::vector<float> expected = weights;
+  const PackedWork work = send();
+  std::ranges::fill(anchor, 10.0F);
+  change.anchor_jumped(anchor);
+  average(work, {0.6, 0.5});
+  pass(PassOrder::Kind::apply);
+  for (float& weight : expected) weight += 10;
+  EXPECT_LT(distance_between(weights, expected), 1e-3);
+}
+
+}  // namespace
+}  // namespace moshpit

@@ -1,0 +1,197 @@
+#include "auto/timetable.hpp"
+
+#include <utility>
+
+#include "auto/update_rule.hpp"
+
+namespace moshpit {
+namespace {
+
+// Work that is handed over after its peer has stopped still weighs this share of its samples.
+constexpr double least_share_of_samples = 0.1;
+// Before a peer's first average. By then the others have updates to compare its own with.
+constexpr std::uint64_t first_steps = 3;
+
+}  // namespace
+
+Timetable::Timetable(const RunPlan& plan, std::span<const OwnChange> changes,
+                     std::uint64_t steps_begun)
+    : plan_(plan),
+      changes_(changes),
+      meter_(plan.fragments),
+      turns_(plan.fragments),
+      latest_fragment_(fragment_at(plan, steps_begun)) {}
+
+// Other peers' steps during this batch ran beside it, so it does not count on top of them.
+void Timetable::batch_ended(bool counts, Time now) {
+  ++local_steps_;
+  if (counts && !is_last(position_before_batch_)) reach(position_before_batch_ + 1);
+  position_before_batch_ = position_;
+  meter_.local_step_ended(now);
+}
+
+void Timetable::step_was_made(double samples, Time now) {
+  ++steps_since_average_;
+  samples_ += samples;
+  latest_batch_ = samples;
+  latest_batch_ended_ = now;
+}
+
+void Timetable::take_back_samples(double samples) {
+  samples_ = std::max(0.0, samples_ - samples);
+  latest_batch_ = std::min(latest_batch_, samples_);
+}
+
+void Timetable::end() {
+  reach(last_position(plan_));
+  local_steps_given_ = local_steps_;
+}
+
+bool Timetable::is_last(std::uint64_t position) const {
+  return plan_.steps > 0 && position >= last_position(plan_);
+}
+
+// Packing late keeps a change fresh, but another peer may begin its step a little early. A fragment
+// that has missed its turn is packed at once, so that it cannot miss them all.
+FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
+  const Duration step = between_steps();
+  const Time horizon = now + meter_.local_step() * 9 / 8 + period() / (4 * plan_.fragments);
+  Time start = under_way_.empty() ? now : turns_[latest_fragment_].began + step;
+  FragmentSet due;
+  for (std::uint32_t ahead = 1; ahead <= plan_.fragments; ++ahead) {
+    const std::uint32_t fragment = (latest_fragment_ + ahead) % plan_.fragments;
+    const OwnChange& change = changes_[fragment];
+    start = std::max({start, now, earliest_turn(fragment)});
+    const bool is_near = is_outside ? ahead == 1 : start <= horizon || turns_[fragment].steps == 0;
+    // While a step is late, its fragment is packed again, ever less often.
+    due[fragment] = is_near && 3 * change.steps_ahead() > change.steps_waiting();
+    // The closing steps may begin before the caller is back.
+    if (is_at_the_end() && !is_outside) {
+      due[fragment] = change.steps_ahead() > 0 || !change.has_work_in(plan_.codec);
+    }
+    start += step;
+  }
+  return due;
+}
+
+// A change is as old as the fragment's last turn, or as its local steps if they were held back.
+Codec Timetable::codec_for(std::uint32_t fragment, Time now) const {
+  if (!agreed_) return Codec::int1;
+  if (turns_[fragment].was_missed) return cadence_for(agreed_->costs).codec;
+  const auto time_of = [&costs = agreed_->costs](std::uint64_t steps) {
+    return from_seconds(costs.local_step * static_cast<double>(steps));
+  };
+  const OwnChange& change = changes_[fragment];
+  const Duration age = std::max(now - turns_[fragment].began,
+                                time_of(change.steps_waiting() + change.steps_ahead()));
+  return codec_after(agreed_->costs, std::min(age, time_of(position_)));
+}
+
+bool Timetable::needs_average() const {
+  return is_hurried_ || is_at_the_end() || steps_since_average_ >= plan_.overlap;
+}
+
+Duration Timetable::period() const {
+  return agreed_ ? shortest_period(agreed_->costs) : Duration{0};
+}
+
+// From the beginning of one step to that of the next, if that is due.
+Duration Timetable::between_steps() const {
+  const Duration step = meter_.averaging_step();
+  if (!can_overlap_ || !agreed_) return step;
+  return std::clamp(period_of_link(agreed_->costs) / plan_.fragments, step / 2, step);
+}
+
+// Near the end, the step under way may turn out to be the last one, and nobody would come.
+bool Timetable::may_overlap(const RunSeen& run, std::uint64_t next) const {
+  if (under_way_.size() >= steps_at_once(plan_) || !can_overlap_) return false;
+  if (fragment_at(plan_, next) == under_way_.front()) return false;
+  if (plan_.steps > 0 && next >= plan_.steps) return false;
+  if (run.newest_step >= next) return run.newest_step == next;
+  const auto margin = static_cast<std::uint64_t>(cadence().value_or(Cadence()).period_in_steps());
+  return !is_hurried_ && between_steps() < meter_.averaging_step() &&
+         !is_last(position_ + margin + 1);
+}
+
+Time Timetable::earliest_turn(std::uint32_t fragment) const {
+  const Turn& turn = turns_[fragment];
+  const bool is_overdue = local_steps_ - turn.local_steps >= plan_.overlap;
+  return is_overdue ? turn.began : turn.began + period();
+}
+
+// The plan has one step for each fragment and optimizer step. More would end the run early.
+std::optional<Time> Timetable::due_at(const RunSeen& run, std::uint64_t latest_step,
+                                      bool is_held) const {
+  if (!under_way_.empty() && !may_overlap(run, latest_step + 1)) return std::nullopt;
+  if (run.newest_step > latest_step || is_hurried_) return run.now;
+  const std::uint32_t next = fragment_at(plan_, latest_step + 1);
+  const bool has_steps_left = latest_step / plan_.fragments < position_;
+  const bool has_reason = changes_[next].steps_waiting() >= (agreed_ ? 1 : first_steps) || is_held;
+  if (!has_steps_left || !has_reason) return std::nullopt;
+  if (under_way_.empty()) return earliest_turn(next);
+  return std::max(earliest_turn(next), turns_[latest_fragment_].began + between_steps());
+}
+
+// A batch counts gradually, over the time that the next one takes. So a peer has about the same
+// weight in every step, and its work counts alike whichever step takes it.
+double Timetable::samples_until(Time now) const {
+  const Duration since = now - latest_batch_ended_;
+  const Duration usual = meter_.local_step();
+  return since >= usual ? samples_
+                        : samples_ - latest_batch_ * (1 - seconds(since) / seconds(usual));
+}
+
+double Timetable::turn_begins(std::uint32_t fragment, Time now) {
+  latest_fragment_ = fragment;
+  under_way_.push_back(fragment);
+  is_hurried_ = false;
+  const OwnChange& change = changes_[fragment];
+  const Turn turn{now, local_steps_, samples_until(now), change.steps_waiting()};
+  const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
+  local_steps_given_ = std::max(local_steps_given_, local_steps_ - change.steps_ahead());
+  return std::max(samples,
+                  least_share_of_samples * latest_batch_ * static_cast<double>(turn.steps));
+}
+
+// A peer that has missed a turn leaves the choice to its group, which takes the coarsest codec.
+Tempo Timetable::tempo(std::uint32_t fragment, Time now) const {
+  return {meter_.costs(), turns_[fragment].was_missed ? Codec::int4 : codec_for(fragment, now),
+          position_};
+}
+
+bool Timetable::saves_work() const {
+  const double period = cadence().value_or(Cadence()).period_in_steps();
+  return has_company() && saves_work_for_the_end(position_, last_position(plan_), period);
+}
+
+void Timetable::turn_ended(const StepOutcome& outcome, Duration computing) {
+  under_way_.pop_front();
+  can_overlap_ = outcome.review && outcome.review->can_overlap;
+  if (!outcome.report.rounds.empty()) steps_since_average_ = 0;
+  if (!outcome.report.rounds.empty() && outcome.review->provenance.tempo) {
+    const Tempo& tempo = agreed_.emplace(*outcome.review->provenance.tempo);
+    reach(tempo.position);
+    if (!outcome.review->is_outside) meter_.step_ended(outcome, computing);
+  }
+  if (is_at_the_end()) hurry();
+}
+
+void Timetable::state_arrived(std::uint64_t step, bool keeps_work, Time now) {
+  for (Turn& turn : turns_) {
+    if (!keeps_work) turn = {now - period(), local_steps_, samples_};
+    turn.was_missed = true;
+  }
+  latest_fragment_ = fragment_at(plan_, step);
+  steps_since_average_ = 0;
+}
+
+void Timetable::begin_after(std::uint64_t step) {
+  latest_fragment_ = fragment_at(plan_, step);
+  position_before_batch_ = position_;
+}
+
+std::optional<Cadence> Timetable::cadence() const {
+  return agreed_ ? std::optional(cadence_for(agreed_->costs)) : std::nullopt;
+}
+
+}  // namespace moshpit

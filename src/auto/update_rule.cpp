@@ -1,0 +1,91 @@
+#include "auto/update_rule.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <functional>
+#include <numeric>
+
+namespace moshpit {
+namespace {
+
+// Running means cover about so many turns.
+constexpr double turns_remembered = 5;
+// A peer's own distance from the mean may have changed its sign by the time that the mean arrives.
+// The pull then adds to it, by less than the rest of a period damps away.
+constexpr double pull_of_a_mean = 0.6;
+// A lead of 0.75. With more, the rounding errors of one bit would build up in it.
+constexpr double largest_gain = 4;
+// In local steps, for each of the trend's three stages. Together they look past the ten steps over
+// which an optimizer's own momentum makes even pure noise look straight.
+constexpr double steps_of_a_stage = 12;
+// Cosines between the means and their trend. Noise stays below the first, and steady progress comes
+// near the second.
+constexpr double least_straightness = 0.2;
+constexpr double full_straightness = 0.8;
+
+double dot(const ChangeSketch& one, const ChangeSketch& other) {
+  return std::inner_product(one.begin(), one.end(), other.begin(), 0.0, std::plus(),
+                            [](double first, double second) { return first * second; });
+}
+
+}  // namespace
+
+double UpdateRule::RunningMean::add(double value) {
+  count_ = std::min(count_ + 1, turns_remembered);
+  return value_ += (value - value_) / count_;
+}
+
+Stride UpdateRule::report(const ChangeSketch& change, std::uint64_t steps) {
+  const auto usual_steps = static_cast<float>(own_steps_.add(static_cast<double>(steps)));
+  const auto length = static_cast<float>(std::sqrt(own_squares_.add(dot(change, change))));
+  if (std::isfinite(length)) return {change, usual_steps, usual_steps, length};
+  *this = {};
+  return {};
+}
+
+// Returns the cosine between the group's mean and the trend before it, if there is one.
+std::optional<double> UpdateRule::follow_direction(const Stride& group) {
+  const double lengths = std::sqrt(dot(group.change, group.change) * dot(trend_[2], trend_[2]));
+  std::optional<double> cosine;
+  if (lengths > 0) cosine = dot(group.change, trend_[2]) / lengths;
+  const auto share =
+      static_cast<float>(group.fastest_steps / (steps_of_a_stage + group.fastest_steps / 2));
+  const ChangeSketch* input = &group.change;
+  for (ChangeSketch& stage : trend_) {
+    for (std::size_t i = 0; i < stage.size(); ++i) {
+      stage[i] = std::lerp(stage[i], (*input)[i], std::min(share, 1.0F));
+    }
+    input = &stage;
+  }
+  return cosine;
+}
+
+// Slow peers shorten the mean, and making up for that only restores the learning rate. Noise that
+// cancels between peers shortens it too: what is left of the ratio of the squared lengths says how
+// many periods of one peer the mean is worth (AdaScale, Johnson et al. 2020). That part of the gain
+// is a higher learning rate, so it applies only while the means keep their direction. In the noise
+// around a minimum, and in any oscillation, they do not.
+void UpdateRule::observe(const Stride& group) {
+  if (group.steps <= 0) return;
+  const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
+  const std::optional<double> cosine = follow_direction(group);
+  const double straightness = cosine ? straightness_.add(*cosine) : 0;
+  const double of_fastest = double{group.fastest_length} * group.fastest_length;
+  const double shortfall = of_mean > 0 ? std::max(1.0, of_fastest / of_mean) : 1;  // squared
+  const double for_speed = std::clamp<double>(group.fastest_steps / group.steps, 1, shortfall);
+  const double for_noise = std::max(1.0, shortfall / (for_speed * for_speed));
+  const double trust = std::clamp(
+      (straightness - least_straightness) / (full_straightness - least_straightness), 0.0, 1.0);
+  gain_ = std::min(largest_gain, for_speed * std::lerp(1.0, for_noise, trust));
+}
+
+Merge UpdateRule::merge() const { return {pull_of_a_mean, 1 - 1 / gain_}; }
+
+// A mean arrives about a third of a period late, and correcting its errors takes another period.
+// Most of a short run still averages.
+bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period) {
+  const auto last = static_cast<double>(last_position);
+  return last > 0 && static_cast<double>(position) >= last - std::min(4 * period / 3, last / 8);
+}
+
+}  // namespace moshpit

@@ -1,0 +1,81 @@
+// The update rule of auto mode. All peers hold the same anchor A, and each has its own weights W.
+// In a fragment's turn, with weights w that follow the peers' samples:
+//
+//   sent = pack(W - A)                                   each peer
+//   mean = pack(sum(w * sent) + e), e keeps the rest     the owner of each chunk
+//   A += mean;  W += pull * (mean - sent) + lead * mean  each peer
+//
+// 1. What packing leaves out of W - A stays in W. In a buffer of its own, the optimizer would not
+//    see it, would ask again for a move that is already waiting, and training would diverge.
+// 2. The owner's residual e stays apart, because it is the whole group's. It is added to the mean
+//    whatever the owner's weight. It keeps all by which rounding has shortened a mean, but only a
+//    part of the noise that rounding has added, because the optimizers correct that too.
+// 3. Packing rotates each block first, so one large value does not spoil its neighbours, and it
+//    keeps zeros, so what no peer has changed stays as it is (codec/packing.hpp).
+// 4. Peers share Adam's second moments now and then (moment_sharing.hpp).
+// 5. The lead makes up for a mean that is shorter than the fastest peer's change. It is sent with
+//    the next change, so it is Nesterov momentum that needs no memory. Where the local steps reach
+//    a minimum anyway they undo it, which keeps it stable where a higher learning rate is not.
+// 6. The pull is below 1, and the rest of the way stays in W - A for the next turn. A mean is late
+//    and rounded. All of it at once would correct what the peer has corrected itself meanwhile, and
+//    could feed the oscillations of an optimizer's momentum.
+// 7. The last average is exact, so the ones just before it would only add errors that training has
+//    no time to correct. They take no work, and the owners drop their residuals, for which
+//    training has made up by then.
+//
+// UpdateRule measures the lead of one fragment. A lone peer has none. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+
+#include "base/stride.hpp"
+
+namespace moshpit {
+
+// With all of it, both corrections overshoot at long periods. With none, the noise adds up wherever
+// no gradient opposes it.
+inline constexpr double noise_kept_by_owners = 0.5;
+
+// How a mean reaches the weights. The default is for a peer that had no weight in it.
+struct Merge {
+  double pull = 1;
+  double lead = 0;
+};
+
+class UpdateRule {
+ public:
+  // What this peer tells its group, after so many local steps have made that change.
+  Stride report(const ChangeSketch& change, std::uint64_t steps);
+  // The group has averaged.
+  void observe(const Stride& group);
+
+  Merge merge() const;
+  // How many times as far the fleet moves as it would with the plain mean.
+  double gain() const { return gain_; }
+
+ private:
+  class RunningMean {
+   public:
+    double add(double value);
+
+   private:
+    double value_ = 0;
+    double count_ = 0;
+  };
+
+  std::optional<double> follow_direction(const Stride& group);
+
+  RunningMean own_steps_;
+  RunningMean own_squares_;
+  RunningMean squares_of_mean_;
+  std::array<ChangeSketch, 3> trend_{};  // each a running mean of the one before
+  RunningMean straightness_;
+  double gain_ = 1;
+};
+
+// Whether a step at this position is to take no work. `period` is in steps.
+bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period);
+
+}  // namespace moshpit

@@ -1,0 +1,265 @@
+#include "peer/attendance_driver.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <fmt/format.h>
+#include <memory>
+#include <utility>
+
+namespace moshpit {
+namespace {
+
+// For the members to begin a follower's step. After that its caller gets control back.
+constexpr Duration follower_waits_for_step = std::chrono::seconds(1);
+
+StepOutcome without_rounds(Review review) {
+  StepOutcome outcome;
+  outcome.review = std::make_shared<const Review>(std::move(review));
+  return outcome;
+}
+
+}  // namespace
+
+AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averager& averager,
+                                   MemberProgress& progress)
+    : network_(network),
+      averager_(averager),
+      progress_(progress),
+      layout_(plan),
+      server_(network, layout_,
+              [this](const PeerId& says, RoundTime time) { slow_members_.hear(says, time); }),
+      attendance_(plan),
+      idle_(network.loop()) {}
+
+Attendance::Moment AttendanceDriver::moment() const {
+  return {.now = now(),
+          .newest_step = averager_.newest_step(),
+          .has_slow_link = slow_members_.sets_the_pace()};
+}
+
+void AttendanceDriver::note(const RunState& replica) {
+  if (!is_replica(layout_.plan(), replica)) return;
+  if (attendance_.note(replica, moment())) server_.log().note(replica);
+}
+
+bool AttendanceDriver::expects_late_peer() const {
+  return server_.has_visitors() && attendance_.expects_late_peer(now());
+}
+
+std::optional<DownloadProgress> AttendanceDriver::download_progress() const {
+  return replayer_ && replayer_->replay().has_donor() ? replayer_->replay().progress(now())
+                                                      : downloaded_;
+}
+
+// --- steps ---
+
+Attendance::Step AttendanceDriver::step_of(const StepRequest& request) const {
+  return {.number = averager_.coming_step(request.step),
+          .is_periodic = request.submission && request.submission->provenance.tempo,
+          .overlaps = request.submission && request.submission->overlaps,
+          .has_company = averager_.anybody_there()};
+}
+
+Task<std::optional<StepOutcome>> AttendanceDriver::divert(StepRequest request) {
+  const Attendance::Route route = attendance_.route(step_of(request), moment());
+  if (route == Attendance::Route::back) co_return StepOutcome();
+  if (route == Attendance::Route::back_when_idle) {
+    co_await idle_.wait();  // the other step has its deadlines
+    co_return StepOutcome();
+  }
+  idle_.reset();
+  if (route == Attendance::Route::rounds) co_return std::nullopt;
+  auto outcome = co_await detour(std::move(request));
+  if (outcome) leave_rounds();
+  co_return outcome;
+}
+
+void AttendanceDriver::leave_rounds() {
+  attendance_.step_left();
+  if (attendance_.is_idle()) idle_.set();
+}
+
+void AttendanceDriver::step_ended(const StepReport& report, Admission& admission, Review& review) {
+  if (!review.provenance.tempo) {
+    attendance_.closing_step_ended(now());
+    return stop_serving();
+  }
+  for (const RoundReport& round : report.rounds) {
+    tell_late_members(round, admission.is_narrowest(), review.provenance.tempo->costs);
+  }
+  const Attendance::Duties duties =
+      attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
+  if (duties.shares_result && !admission.was_repaired()) {
+    server_.log().add(report.step, review.mean, now());
+  } else {
+    server_.log().forget_until(report.step);
+  }
+  server_.set_open(duties.serves);
+  if (!duties.keeps_follower) server_.dismiss_follower();
+  review.follower_work = server_.step_ended(report, review.provenance);
+}
+
+void AttendanceDriver::tell_late_members(const RoundReport& round, bool is_narrowest,
+                                         const Costs& costs) {
+  const ReplicaQuestion late{ReplicaQuestion::Kind::late, round.time.round, round.time.step};
+  for (const PeerId& member : slow_members_.round_ended(round, is_narrowest, costs)) {
+    network_.tell(member, Protocol::replica, encode(late), Priority::control);
+  }
+}
+
+// --- a detour ---
+
+Task<Review> AttendanceDriver::join(RunState own) {
+  if (!is_replica(layout_.plan(), own) || !attendance_.joins(own, moment())) co_return Review();
+  auto state = co_await return_to_run();
+  const Attendance::Arrival arrival = attendance_.joined(state.has_value(), moment());
+  Review review = conclude(arrival, std::move(state));
+  // A plain download follows, which nobody is to wait for.
+  if (!review.run_state && averager_.has_asked()) averager_.stand_aside();
+  co_return review;
+}
+
+Task<std::optional<StepOutcome>> AttendanceDriver::detour(StepRequest request) {
+  if (attendance_.state() == Attendance::State::following) {
+    auto outcome = co_await follow(*follower_, std::move(request));
+    if (outcome) co_return outcome;
+    follower_.reset();
+  }
+  auto state = co_await return_to_run();
+  const Attendance::Arrival arrival = attendance_.end_detour(state.has_value(), moment());
+  if (arrival.goes_on) co_return std::nullopt;
+  co_return without_rounds(conclude(arrival, std::move(state)));
+}
+
+Task<std::optional<RunState>> AttendanceDriver::return_to_run() {
+  server_.set_open(false);
+  attendance_.begin_detour(moment());
+  if (attendance_.is_replaying()) {
+    auto replayed = co_await replay();
+    if (replayed) co_return replayed;
+  }
+  auto state = co_await begin_to_follow();
+  if (!state) follower_.reset();
+  co_return state;
+}
+
+Review AttendanceDriver::conclude(Attendance::Arrival arrival, std::optional<RunState> state) {
+  if (arrival.has_come_in) averager_.ask_to_be_awaited();
+  if (!arrival.is_outside) progress_.turn_to(Activity::training);
+  if (state) stop_serving();
+  Review review;
+  review.is_outside = arrival.is_outside;
+  review.run_state = std::move(state);
+  return review;
+}
+
+void AttendanceDriver::stop_serving() {
+  server_.dismiss_follower();
+  server_.log().clear();
+}
+
+void AttendanceDriver::stand_aside() {
+  attendance_.stand_aside();
+  slow_members_ = {};
+  stop_serving();
+  averager_.stand_aside();
+  progress_.turn_to(Activity::downloading,
+                    [this] { return download_progress().value_or(DownloadProgress()).sentence; });
+}
+
+// --- its replay ---
+
+Task<std::optional<RunState>> AttendanceDriver::replay() {
+  const bool trusts_base = averager_.grid().dimensions() > 1 && server_.log().has_replica();
+  Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), trusts_base};
+  Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start));
+  std::optional<RunState> state;
+  const bool is_near = co_await come_near(replayer);
+  if (is_near) {
+    const bool is_level = co_await draw_level(replayer);
+    if (is_level) downloaded_ = replayer.replay().progress(now());
+    if (is_level) state = replayer.replay().take();
+  }
+  replayer_.reset();
+  co_return state;
+}
+
+Task<bool> AttendanceDriver::keep_donor(Replayer& replayer) {
+  attendance_.seek_donor(replayer.replay().has_begun(), now());
+  while (true) {
+    const bool has_donor = co_await replayer.find_donor();
+    const bool is_awaited = averager_.steps_before_awaited() < averager_.newest_step();
+    if (!attendance_.seeks_donor_again(has_donor, is_awaited, moment())) co_return has_donor;
+    co_await replayer.await_news();
+  }
+}
+
+Task<bool> AttendanceDriver::come_near(Replayer& replayer) {
+  while (attendance_.goes_on_replaying(moment())) {
+    const bool has_donor = co_await keep_donor(replayer);
+    if (!has_donor || replayer.replay().is_near()) co_return has_donor;
+    if (attendance_.state() == Attendance::State::member) stand_aside();
+    co_await replayer.await_news();
+    if (replayer.replay().is_too_slow(network_.usual_round_trip(), now()))
+      attendance_.fell_behind();
+  }
+  co_return false;
+}
+
+Task<bool> AttendanceDriver::draw_level(Replayer& replayer) {
+  attendance_.came_near(replayer.replay().longest_wait(network_.usual_round_trip()), now());
+  while (attendance_.goes_on_replaying(moment())) {
+    const bool has_donor = co_await keep_donor(replayer);
+    if (!has_donor) break;
+    const std::optional<std::uint64_t> step = replayer.replay().step();
+    averager_.ask_to_be_awaited(step.value_or(0));
+    std::optional<std::uint64_t> awaited_after;
+    if (averager_.was_heard()) awaited_after = averager_.steps_before_awaited();
+    if (attendance_.takes_state(step, awaited_after, now())) co_return true;
+    co_await replayer.await_news();
+  }
+  co_return false;
+}
+
+// --- a follower ---
+
+Task<std::optional<RunState>> AttendanceDriver::begin_to_follow() {
+  while (attendance_.tries_sponsor(moment())) {
+    Follower& follower = follower_.emplace(network_, layout_);
+    RunState own = attendance_.footing().base();
+    const bool has_sponsor = co_await follower.find_sponsor(std::move(own));
+    if (!has_sponsor) break;
+    stand_aside();
+    auto state = co_await follower.first_state();
+    if (!state) continue;
+    attendance_.began_to_follow(now());
+    progress_.turn_to(Activity::following, [this] {
+      const Duration cycle = follower_ ? follower_->cycle() : Duration{0};
+      return fmt::format("its link needs {:.1f} s to exchange the model", seconds(cycle));
+    });
+    co_return state;
+  }
+  co_return std::nullopt;
+}
+
+// Nothing if this peer follows that sponsor no longer.
+Task<std::optional<StepOutcome>> AttendanceDriver::follow(Follower& follower, StepRequest request) {
+  const Duration period = follower.period();
+  if (attendance_.stops_following(follower.cycle(), period, averager_.grid().dimensions(), now())) {
+    co_return std::nullopt;
+  }
+  const Time later = now() + follower_waits_for_step;
+  co_await averager_.await_newer_step(request.step - 1, later);
+  if (Attendance::skips_exchange(request.step, network_.connected(follower.sponsor()), moment())) {
+    Review review;
+    review.is_outside = true;
+    co_return without_rounds(std::move(review));
+  }
+  const Time earliest_end = now() + attendance_.shortest_exchange(period);
+  auto outcome = co_await follower.exchange(std::move(request));
+  if (outcome) progress_.step_ended(*outcome);
+  if (outcome) co_await network_.loop().sleep_until(earliest_end);
+  co_return outcome;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,68 @@
+// AttendanceDriver: does the I/O of an Attendance: it serves a member's replica, replays missed
+// steps, and exchanges a follower's model (docs/internals/rejoining.md). One thread: the loop's.
+#pragma once
+
+#include <optional>
+
+#include "average/admission.hpp"
+#include "average/averager.hpp"
+#include "average/slow_members.hpp"
+#include "peer/attendance.hpp"
+#include "peer/member_progress.hpp"
+#include "transfer/follower.hpp"
+#include "transfer/replayer.hpp"
+#include "transfer/replica_server.hpp"
+
+namespace moshpit {
+
+class AttendanceDriver {
+ public:
+  AttendanceDriver(Network& network, const RunPlan& plan, Averager& averager,
+                   MemberProgress& progress);
+
+  // The Trainer's state, after each step and after each load.
+  void note(const RunState& replica);
+  // For a peer that starts. The review has no run_state if no member can give one in this way.
+  Task<Review> join(RunState own);
+
+  // What becomes of a step instead of its rounds. If nothing, the caller makes them, and then calls
+  // leave_rounds().
+  Task<std::optional<StepOutcome>> divert(StepRequest request);
+  void leave_rounds();
+  void step_ended(const StepReport& report, Admission& admission, Review& review);
+
+  std::optional<DownloadProgress> download_progress() const;
+  // Whether a peer outside the rounds may be about to ask for the run's final state.
+  bool expects_late_peer() const;
+
+ private:
+  Time now() const { return network_.loop().now(); }
+  Attendance::Moment moment() const;
+  Attendance::Step step_of(const StepRequest& request) const;
+  void tell_late_members(const RoundReport& round, bool is_narrowest, const Costs& costs);
+  Task<std::optional<StepOutcome>> detour(StepRequest request);
+  Task<std::optional<RunState>> return_to_run();
+  Review conclude(Attendance::Arrival arrival, std::optional<RunState> state);
+  void stop_serving();
+  void stand_aside();
+  Task<std::optional<RunState>> replay();
+  Task<bool> keep_donor(Replayer& replayer);
+  Task<bool> come_near(Replayer& replayer);
+  Task<bool> draw_level(Replayer& replayer);
+  Task<std::optional<RunState>> begin_to_follow();
+  Task<std::optional<StepOutcome>> follow(Follower& follower, StepRequest request);
+
+  Network& network_;
+  Averager& averager_;
+  MemberProgress& progress_;
+  ReplicaLayout layout_;
+  ReplicaServer server_;
+  Attendance attendance_;
+  SlowMembers slow_members_;  // a pure machine may not include one of another layer
+  std::optional<Replayer> replayer_;
+  std::optional<Follower> follower_;
+  std::optional<DownloadProgress> downloaded_;
+  Event idle_;  // set when the last step under way has left
+};
+
+}  // namespace moshpit

@@ -1,0 +1,75 @@
+#include "reduce/packed_round.hpp"
+
+#include <utility>
+
+#include "reduce/mean.hpp"
+
+namespace moshpit {
+
+PackedRound::PackedRound(const WeightedVector& vector)
+    : vector_(&vector),
+      layout_(vector.size()),
+      tensor_starts_(vector.tensor_starts),
+      results_(layout_.count()),
+      residuals_(layout_.count()) {}
+
+ChunkShape PackedRound::shape_of(std::size_t chunk) const {
+  return {{tensor_starts_, layout_.begin(chunk)}, layout_.size(chunk)};
+}
+
+bool PackedRound::is_sound(const ChunkView& chunk) const {
+  const ChunkHeader& header = chunk.header;
+  if (header.kind == ChunkKind::result && header.weight == 0) return chunk.values.empty();
+  return header.elements == layout_.size(header.chunk) &&
+         is_packed(shape_of(header.chunk), header.codec, chunk.values);
+}
+
+Frame PackedRound::contribution(ChunkHeader header) const {
+  const PackedChunk& own = vector_->packed.chunks[header.chunk];
+  header.codec = own.codec;
+  header.weight = vector_->weights[header.chunk];
+  header.elements = static_cast<std::uint32_t>(layout_.size(header.chunk));
+  return {chunk_frame(header), own.bytes};
+}
+
+void PackedRound::reduce(const Collection& collection, ChunkHeader& header) {
+  const std::size_t chunk = header.chunk;
+  std::vector<WeightedChunk> all;
+  double total = 0;
+  for (const auto& [member, frame] : collection.entries()) {
+    const PackedChunk& own = vector_->packed.chunks[chunk];
+    const auto sent = decode_chunk(frame);  // this member's frame is empty
+    all.push_back(sent ? WeightedChunk{sent->header.codec, sent->values, sent->header.weight}
+                       : WeightedChunk{own.codec, own.bytes.view(), vector_->weights[chunk]});
+    total += all.back().weight;
+  }
+  header.weight = mean_weight(all);
+  if (header.weight == 0) return;
+  header.elements = static_cast<std::uint32_t>(layout_.size(chunk));
+  for (WeightedChunk& one : all) one.weight /= total;
+  Reduction how{header.codec, vector_->rotation_seed + header.chunk, nullptr, vector_->noise_kept};
+  if (!vector_->owner_residuals.empty()) {
+    how.residual = &(residuals_[chunk] = vector_->owner_residuals[chunk]);
+  }
+  results_[chunk] = moshpit::reduce(shape_of(chunk), all, how);
+}
+
+void PackedRound::keep(const ChunkView& result) {
+  results_[result.header.chunk] = {result.header.codec, SharedBytes(to_bytes(result.values))};
+}
+
+Frame PackedRound::result(const ChunkHeader& header) const {
+  return {chunk_frame(header), results_[header.chunk].bytes};
+}
+
+// A member that is a chunk's author no more drops its residual, as one that dies does. Much later
+// that would be noise: training has corrected the error by then.
+void PackedRound::assign(const ChunkHeader& header, WeightedVector& vector) {
+  if (header.weight == 0) return;
+  const std::size_t chunk = header.chunk;
+  vector.weights[chunk] = header.weight;
+  vector.packed.chunks[chunk] = results_[chunk];
+  if (!vector.owner_residuals.empty()) vector.owner_residuals[chunk] = std::move(residuals_[chunk]);
+}
+
+}  // namespace moshpit
