@@ -73,7 +73,7 @@ Task<> SimulatedHost::make_batches() {
     co_await wait_while_needed();
   }
   if (!study_.is_over()) {
-    training_.hand_over_all(loop_.now());
+    training_.hand_over_last_work(loop_.now());
     study_.exchanged();
   }
   over_.set();

@@ -14,15 +14,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(AutoProgress, LateAveragesDoNotLowerTheLearningRate) {
+TEST(AutoProgress, LateAveragesKeepTheLearningRate) {
   TrialPlan plan = TrialPlan::draw(2, {.peers = 4, .is_auto = true});
   plan.faults.clear();
   plan.speeds.clear();
   plan.oversleeper.reset();
   plan.bulk_weight = 1e5;
   const double learnt = run_training_trial(plan, 2).batches_learnt / (4 * 160);
-  EXPECT_GE(learnt, 1);
-  EXPECT_LE(learnt, 1.2);
+  EXPECT_NEAR(learnt, 1, 0.01);
 }
 
 TEST(AutoProgress, AFragmentWithoutNewWorkHasAWeightForWhatPackingHasLeft) {
@@ -35,6 +34,34 @@ TEST(AutoProgress, AFragmentWithoutNewWorkHasAWeightForWhatPackingHasLeft) {
   const StepRequest last = training.begin_closing({}).value();
   EXPECT_EQ(last.fragment, 0U);
   EXPECT_EQ(last.weight, 8);
+}
+
+TEST(AutoProgress, WorkThatComesWithoutWeightAfterAFailedStepStaysInTheWeights) {
+  ProbeModel model(Random(1));
+  RunPlan plan = plan_for(model.trained(), TrainingMode::automatic);
+  plan.fragments = 1;
+  AutoTraining training(plan, model.trained(), 0, 1);
+  model.compute_gradients(1);
+  training.add_batch(8, {});
+  training.exchange({});
+  const ProbeModel::Parameters trained = model.parameters();
+  training.begin({});
+  training.end_turn({}, {});
+
+  const StepRequest again = training.begin({});
+  ASSERT_EQ(again.weight, 0);
+  const auto shapes = chunk_shapes(plan.changes, {});
+  StepOutcome outcome;
+  outcome.report.step = again.step;
+  outcome.report.rounds.emplace_back().outcome = RoundOutcome::averaged;
+  outcome.report.rounds[0].chunks.resize(shapes.size());
+  outcome.chunks.assign(shapes.size(), ChunkOutcome::averaged);
+  Review review;
+  review.mean = packed_zeros(shapes, Codec::int1);
+  outcome.review = std::make_unique<const Review>(review);
+  training.end_turn(std::move(outcome), {});
+  training.exchange({});
+  EXPECT_TRUE(model.parameters() == trained);
 }
 
 // Applying and packing the 16,384 values takes 0.1 s, which is half of a local step.

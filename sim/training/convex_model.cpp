@@ -43,7 +43,7 @@ ConvexModel::ConvexModel(ConvexProblem problem, Random data)
       parameters_(padded_size),
       gradients_(padded_size),
       moments_(2 * truth_.size()),
-      summary_(truth_.size(), 1) {
+      summary_(2 * truth_.size(), 1) {
   Random random(problem_.seed);
   for (std::size_t i = 0; i < truth_.size(); ++i) {
     truth_[i] = static_cast<float>(random.normal() / problem_.scales[i % ConvexProblem::inputs]);

@@ -49,9 +49,9 @@ PassOrder AutoTraining::pack_order(std::uint32_t fragment, Time now, bool is_ask
   const bool may_be_alone =
       timetable_.agreed() ? !timetable_.has_company() : is_last || is_asked_for;
   return {.kind = PassOrder::Kind::pack,
-          .codec = is_last       ? plan_.codec
-                   : is_outside_ ? Codec::int1
-                                 : timetable_.codec_for(fragment, now),
+          .codec = is_outside_                          ? Codec::int1
+                   : is_last || timetable_.saves_work() ? plan_.codec
+                                                        : timetable_.codec_for(fragment, now),
           .seed = static_cast<std::uint32_t>(seeds_.next()),
           .copies_weights = may_be_alone};
 }
@@ -90,9 +90,17 @@ void AutoTraining::hand_over_all(Time now) {
   exchange_with(orders);
 }
 
+void AutoTraining::hand_over_last_work(Time now) {
+  timetable_.end();
+  hand_over_all(now);
+}
+
 bool AutoTraining::check_model() {
   for (std::uint32_t i = 0; i < plan_.fragments; ++i) local_.hold(i, false);
-  exchange_with(LocalWeights::Orders(plan_.fragments, PassOrder{PassOrder::Kind::measure}));
+  const LocalWeights::Orders orders(plan_.fragments, PassOrder{PassOrder::Kind::measure});
+  const bool was_closed = is_closed_;
+  exchange_with(orders);
+  if (is_closed_ && !was_closed) exchange_with(orders);  // the run has ended during a callback
   return !local_.is_discarded() && turns_.has_sound_work();
 }
 
@@ -212,6 +220,7 @@ void AutoTraining::read_state(const ValueSink& sink) {
 
 std::vector<Values> AutoTraining::state_to_offer() {
   std::vector<Values> parts;
+  parts.reserve(plan_.fragments + 1);
   for (std::uint32_t i = 0; i < plan_.fragments; ++i) parts.push_back(replica_.anchor(i));
   parts.push_back(local_.buffers().to_offer());
   return parts;

@@ -43,6 +43,8 @@ class AutoTraining {
   std::size_t exchange(Time now);
   // The same, and it packs all fragments.
   void hand_over_all(Time now);
+  // The same for the closing steps. Requires: is_over().
+  void hand_over_last_work(Time now);
   // Takes the new averages. False if the latest local work is plainly broken.
   bool check_model();
   // Overwrites the model after the closing steps.
@@ -67,7 +69,7 @@ class AutoTraining {
 
   // --- either side ---
 
-  // Call it before the closing steps, if possible after hand_over_all(). Requires: is_over().
+  // Before the closing steps, if possible after hand_over_last_work(). Requires: is_over().
   void prepare_closing();
   // Whether other peers have the same anchors, and go on from them.
   bool shares_its_state() const;

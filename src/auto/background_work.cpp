@@ -240,7 +240,7 @@ Result<StepReport> BackgroundWork::finish() {
   if (closed_ && !closed_->ok()) closed_ = link_->finish();
   if (!closed_) {
     if (peer().has_left() || !auto_->is_over(link_->run())) return link_->finish();  // an error
-    auto_->hand_over_all(RealLoop::since_boot());
+    auto_->hand_over_last_work(RealLoop::since_boot());
     close();
   }
   auto_->take_final_model();

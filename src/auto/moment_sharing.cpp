@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/chunk_layout.hpp"
+#include "base/norms.hpp"
 #include "codec/codec.hpp"
 #include "codec/finite.hpp"
 #include "wire/chunk.hpp"
@@ -16,6 +17,9 @@ namespace {
 constexpr std::uint64_t steps_between_shares = 20;
 // The changes get so many times the bytes of the summaries.
 constexpr std::size_t share_of_bytes = 10;
+// Adam hides the scale of a peer's gradients, so one that sums its loss instead of averaging it is
+// no outlier. Its moments would stall everybody. A mean of five times the own gradients is ignored.
+constexpr double largest_rise = 25;
 
 }  // namespace
 
@@ -43,9 +47,11 @@ void MomentSharing::step_ended(const Review& review) {
   if (!model_.second_moments || !tempo.costs.has_company) return;
   position_ = tempo.position;
   for (const PackedChunk& chunk : review.mean.chunks) bytes_since_ += chunk.bytes.view().size();
-  is_asked_ = review.moments.empty() && (tempo.lacks_moments || tempo.moments > 0);
+  is_asked_ = review.moments.empty() && (is_asked_ || tempo.lacks_moments || tempo.moments > 0);
   if (review.moments.empty()) return;
-  if (review.moments.size() == model_.second_moments->summary.size()) mean_ = review.moments;
+  const bool fits = review.moments.size() == model_.second_moments->summary.size();
+  const double own = norm_of(own_);
+  if (fits && (own == 0 || norm_of(review.moments) <= largest_rise * own)) mean_ = review.moments;
   own_ = {};
   shared_at_ = position_;
   bytes_since_ = 0;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "moshpit/trained_model.hpp"
@@ -22,6 +23,8 @@ class SharedBuffers {
   std::span<const float> values() const { return values_; }
   // The latest mean, which other peers have too.
   const Values& to_offer() const { return mean_; }
+  // Instead of a mean that did not come.
+  void offer(Values own) { mean_ = std::move(own); }
   // `given`: what this peer contributed to the mean.
   void take_mean(Values mean, std::span<const float> given);
   // The model's buffers are overwritten at the next exchange.

@@ -93,7 +93,8 @@ StepRequest Turns::begin_change(Step& step) {
   if (tempo) {
     tempo->stride =
         parts_[fragment].rule.report(step.work ? step.work->fresh : ChangeSketch(), steps);
-    local_.moments().submit(submission, request.weight);
+    // Always with the same fragment, or a step that overlaps would bring the same summary again.
+    if (fragment == 0) local_.moments().submit(submission, request.weight);
     follower_.mix_into(request, submission.change, step.order.since_last);
   }
   request.submission = std::make_shared<const Submission>(std::move(submission));
@@ -188,7 +189,9 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   OwnChange& change = local_.changes()[step.fragment];
   const bool has_state = replica_.lineage(step.fragment).standing() != Lineage::Standing::newcomer;
   if (!has_state || replaced_nothing(outcome)) return change.step_failed();
-  const bool counts = contains_all_of_mine(outcome);
+  // Work that a failed step has given back can come without weight, while this peer pauses.
+  const bool had_weight = step.order.samples > 0;
+  const bool counts = had_weight && contains_all_of_mine(outcome);
   if (counts && review.is_too_old) {
     mishaps_.batches_lost += static_cast<double>(part.steps_begun) / plan_.fragments;
   }
@@ -199,10 +202,10 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   if (is_in_group) part.rule.observe(tempo->stride);
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
-  const bool has_weight = is_in_group && counts && step.order.samples > 0 && !review.is_behind;
+  const bool is_merged = is_in_group && counts && !review.is_behind;
   change.step_ended(replica_.anchor(step.fragment),
-                    step.work ? taken_by(outcome, step.work->change) : Packed(),
-                    has_weight ? part.rule.merge() : Merge());
+                    step.work && had_weight ? taken_by(outcome, step.work->change) : Packed(),
+                    is_merged ? part.rule.merge() : Merge());
 }
 
 // The weights of a peer that has always been alone stay as they are, to the bit. So without a copy
@@ -235,7 +238,8 @@ void Turns::take_repair(const Step& step, const Review& review, bool keeps_work)
   }
   if (!keeps_work && !buffers.empty()) local_.buffers().replace(buffers);
   if (!keeps_work || step.given.empty()) return;
-  local_.buffers().take_mean(buffers.empty() ? step.given : buffers, step.given);
+  buffers.empty() ? local_.buffers().offer(step.given)
+                  : local_.buffers().take_mean(buffers, step.given);
 }
 
 // When the run is over all peers are to hold the same, so work that came too late is left out.

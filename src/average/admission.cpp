@@ -80,7 +80,7 @@ TrainingWarning settings_warning(const std::string& peer, const std::string& the
   return {"settings",
           fmt::format("{} made the same optimizer step with other settings: '{}' there, '{}' here. "
                       "All peers of a collective run need the same learning rate: compute it from "
-                      "the trainer's stride, not with a scheduler that counts local batches.",
+                      "the trainer's progress, not with a scheduler that counts local batches.",
                       peer, theirs, ours)};
 }
 
