@@ -55,7 +55,10 @@ FleetOptions draw_fleet(Random& random, std::size_t peers) {
     options.speeds.push_back(is_equal ? 1 : speeds.at(random.below(speeds.size())));
   }
   options.network = slow_links();
-  options.network.bulk_weight = bulk_weights.at(random.below(bulk_weights.size()));
+  // Beyond four peers a fragment has too few chunks for equal slices, and a period takes longer.
+  const double share = peers <= 4 ? 1 : 3 / static_cast<double>(peers);
+  options.network.bulk_weight =
+      std::max(1.0, share * bulk_weights.at(random.below(bulk_weights.size())));
   options.pauses_a_step = random.chance(0.3) ? 0.01 : 0;
   return options;
 }

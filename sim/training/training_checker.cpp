@@ -94,6 +94,9 @@ void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
   for (const RoundReport& round : report.rounds) {
     visit.largest_group = std::max(visit.largest_group, round.view.count());
     visit.has_one_dimension = round.grid.dimensions() == 1;
+    for (std::size_t i = 0; i < round.members.size(); ++i) {
+      if (round.view[i]) visit.met.insert(round.members[i]);
+    }
   }
   if (report.rounds.size() == 1 && !report.rounds[0].chunks.empty()) {
     const ChunkReport& chunk = report.rounds[0].chunks[0];
@@ -155,6 +158,21 @@ std::vector<Finding> TrainingChecker::conclude() {
   return findings_.all();
 }
 
+// The two sides of a partition can be at the same step, each in groups of its own.
+bool TrainingChecker::groups_are_connected(const Step& step) {
+  std::set<PeerId> reached;
+  const auto is_reached = [&](const PeerId& peer) { return reached.contains(peer); };
+  for (std::size_t pass = 0; pass < step.size(); ++pass) {
+    for (const auto& [peer, visit] : step) {
+      const bool joins = reached.empty() || std::ranges::any_of(visit.met, is_reached);
+      if (joins && visit.met.size() > 1) reached.insert(visit.met.begin(), visit.met.end());
+    }
+  }
+  return std::ranges::all_of(step, [&](const auto& one) {
+    return one.second.met.size() <= 1 || std::ranges::any_of(one.second.met, is_reached);
+  });
+}
+
 // On a grid of several dimensions a peer may be alone in its row and column, but few are.
 bool TrainingChecker::all_met(const Step& step) const {
   const std::set<std::size_t> peers = members();
@@ -174,7 +192,7 @@ void TrainingChecker::check_meetings() {
     const Duration began = step.begin()->second.began;
     if (began < calm || number >= plan_.run.steps) continue;
     const bool may_be_apart = together == 0 && calm > 0s && began < calm + reunion_takes;
-    if (all_met(step)) {
+    if (all_met(step) && (!may_be_apart || groups_are_connected(step))) {
       if (++together > plan_.run.fragments) check_agreement(number, step);
     } else if (!may_be_apart) {
       findings_.add("T2", fmt::format("not all peers met in step {}, {:.1f} s after the faults",

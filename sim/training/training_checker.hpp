@@ -63,7 +63,8 @@ class TrainingChecker {
     std::size_t largest_group = 0;
     bool has_one_dimension = true;
     std::optional<Parameters> shared;
-    double weight = 0;  // of the mean, if one group had contributions of all survivors
+    std::set<PeerId> met{};  // in the views of its rounds, itself included
+    double weight = 0;       // of the mean, if one group had contributions of all survivors
   };
   using Step = std::map<std::size_t, Visit>;  // by peer
 
@@ -71,6 +72,7 @@ class TrainingChecker {
   std::set<std::size_t> survivors() const;
   std::set<std::size_t> members() const;
   double batches_of_a_step() const;
+  static bool groups_are_connected(const Step& step);
   bool all_met(const Step& step) const;
   void check_change(std::size_t peer, const Settled& change);
   void check_meetings();
