@@ -74,3 +74,7 @@ moshpit_stage(libtorch TESTS python_current_export)  # one case needs moshpit-to
 foreach(name pytorch optimizer optimizer_invite)
   moshpit_package_test(python_${name} libtorch test/${name}_test.py)
 endforeach()
+# It compares runs that must form the same groups, and on starved cores a group starts without a member.
+if(TEST python_current_optimizer_ranks)
+  set_tests_properties(python_current_optimizer_ranks PROPERTIES RUN_SERIAL ON)
+endif()
