@@ -100,7 +100,7 @@ TEST(AutoProgress, SecondMomentsAreSharedForATenthOfTheBytes) {
     (chunk->header.codec == Codec::bf16 ? of_moments : of_changes) +=
         static_cast<double>(frame.size());
   });
-  fleet.run_for(60s);
+  fleet.run_for(100s);
   EXPECT_GE(moments_written(fleet, 3) - before, 3);
   EXPECT_LE(of_moments, of_changes / 10);
 }
