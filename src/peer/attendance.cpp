@@ -53,7 +53,7 @@ Attendance::Route Attendance::route(const Step& step, const Moment& moment) {
 bool Attendance::needs_detour(const Step& step, const Moment& moment) const {
   if (!step.is_periodic) return false;
   if (state_ != State::member || detour_.phase != Phase::none) return true;
-  if (must_stay(moment.now) || is_ending(moment) || !step.has_company) return false;
+  if (must_stay(moment.now) || is_ending(moment) || !moment.has_company) return false;
   return moment.has_slow_link || footing_.is_in_doubt(step.number - under_way_);
 }
 
@@ -113,9 +113,10 @@ void Attendance::stand_aside() {
   footing_.drop_base();
 }
 
+// A peer that is cut off has asked nobody, and tries again once it is connected.
 Attendance::Arrival Attendance::end_detour(bool has_state, const Moment& moment) {
   const bool found_no_sponsor = detour_.phase == Phase::seeking_sponsor && !has_state;
-  if (found_no_sponsor) stays_until_ = moment.now + time_to_repair;
+  if (found_no_sponsor && moment.has_company) stays_until_ = moment.now + time_to_repair;
   const bool has_come_in = state_ == State::catching_up && !is_ending(moment);
   const bool goes_on = state_ == State::member && !has_state;
   if (has_come_in) state_ = State::member;

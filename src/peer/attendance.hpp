@@ -30,6 +30,7 @@ class Attendance {
     Time now{};
     std::uint64_t newest_step = 0;  // that anybody has begun
     bool has_slow_link = false;     // SlowMembers::sets_the_pace()
+    bool has_company = true;        // a peer that could be in its group is connected
   };
 
   explicit Attendance(const RunPlan& plan) : fragments_(plan.fragments), last_step_(plan.steps) {}
@@ -43,7 +44,6 @@ class Attendance {
     std::uint64_t number = 0;  // if it began now, and no other step were under way
     bool is_periodic = true;   // false for the closing steps, which always go to the rounds
     bool overlaps = false;     // it was prepared before the previous step's outcome was known
-    bool has_company = true;   // a peer that could be in its group is connected
   };
   enum class Route : std::uint8_t {
     rounds,          // then call step_left()

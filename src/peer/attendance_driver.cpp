@@ -34,7 +34,8 @@ AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averag
 Attendance::Moment AttendanceDriver::moment() const {
   return {.now = now(),
           .newest_step = averager_.newest_step(),
-          .has_slow_link = slow_members_.sets_the_pace()};
+          .has_slow_link = slow_members_.sets_the_pace(),
+          .has_company = averager_.anybody_there()};
 }
 
 void AttendanceDriver::note(const RunState& replica) {
@@ -56,8 +57,7 @@ std::optional<DownloadProgress> AttendanceDriver::download_progress() const {
 Attendance::Step AttendanceDriver::step_of(const StepRequest& request) const {
   return {.number = averager_.coming_step(request.step),
           .is_periodic = request.submission && request.submission->provenance.tempo,
-          .overlaps = request.submission && request.submission->overlaps,
-          .has_company = averager_.anybody_there()};
+          .overlaps = request.submission && request.submission->overlaps};
 }
 
 Task<std::optional<StepOutcome>> AttendanceDriver::divert(StepRequest request) {

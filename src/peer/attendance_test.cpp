@@ -113,7 +113,8 @@ TEST_F(Attending, AStepWithoutMostMembersPutsAPeerInDoubt) {
 }
 
 TEST_F(Attending, APeerWithoutCompanyAsksNobody) {
-  EXPECT_EQ(peer.route({.number = 5, .has_company = false}, at), Route::rounds);
+  at.has_company = false;
+  EXPECT_EQ(begin_step(5), Route::rounds);
 }
 
 TEST_F(Attending, AStepUnderWayIsNotAMissedOne) {
@@ -171,6 +172,17 @@ TEST_F(Attending, APeerWithoutASponsorStaysInTheRoundsForAWhile) {
   EXPECT_FALSE(make_step(3).serves);
   at.now += 1s;
   EXPECT_EQ(begin_step(4), Route::detour);
+}
+
+// As after a freeze, when the others have closed their links.
+TEST_F(Attending, APeerThatCouldAskNobodySeeksASponsorAgain) {
+  at.has_slow_link = true;
+  begin_detour(2);
+  at.has_company = false;
+  EXPECT_TRUE(end_detour(false).goes_on);
+  end_step(2, 0);
+  at.has_company = true;
+  EXPECT_EQ(begin_step(3), Route::detour);
 }
 
 TEST_F(Attending, AReplayWaitsForADonorOnlyOnceItHasBegun) {
