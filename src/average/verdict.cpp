@@ -38,6 +38,14 @@ Magnitude median_of(std::vector<Magnitude> all) {
   return all[all.size() / 2];
 }
 
+// An anchor of auto mode moves by a whole update while its peer is alone, which can be many times
+// the mean of a large fleet.
+double usual_norm(const Provenance& member, std::size_t gauge, double scale) {
+  const double usual = allowed_by(member.gauges[gauge].usual, scale);
+  if (gauge != movement_gauge || !member.tempo) return usual;
+  return std::max(usual, member.gauges[update_gauge].usual.norm);
+}
+
 // The members that have just done as much are the best measure. Older norms and those of much
 // staler members may be from another phase of training, so they allow the square of the factor.
 // They also catch an update when nobody else is there, or when everybody's is broken at once.
@@ -51,7 +59,7 @@ std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t
     const Gauge& other = members[i].gauges[gauge];
     const bool defers =
         members[i].history < enough_history && members[suspect].history >= enough_history;
-    const double usual = allowed_by(defers ? own.usual : other.usual, own.now.scale);
+    const double usual = usual_norm(members[defers ? suspect : i], gauge, own.now.scale);
     const double allowed = std::max(usual, allowed_by(other.now, own.now.scale));
     const bool is_current =
         other.now.norm > 0 &&
