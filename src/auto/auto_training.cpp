@@ -7,8 +7,9 @@
 namespace moshpit {
 namespace {
 
-// A peer that has missed no more keeps its local work.
-constexpr std::uint64_t periods_forgiven = 3;
+// A peer that has missed the work of no more than three periods keeps its own. Step numbers would
+// be no measure, because they jump when a partition heals.
+constexpr double periods_forgiven = 3.5;
 
 }  // namespace
 
@@ -136,14 +137,16 @@ StepRequest AutoTraining::begin(const Run& run) {
 }
 
 void AutoTraining::end_turn(StepOutcome outcome, Duration computing) {
+  bool is_level = false;
   if (const auto& review = outcome.review) {
     is_outside_ = review->is_outside;
     if (review->run_state) arrival_ = review->run_state;
     const bool is_in_group = !outcome.report.rounds.empty() && is_shared(outcome);
-    if (is_in_group && !is_outside_ && !review->is_behind) shared_step_ = outcome.report.step;
+    is_level = is_in_group && !is_outside_ && !review->is_behind;
   }
   timetable_.turn_ended(outcome, computing);
   turns_.settle(std::move(outcome));
+  if (is_level) forgiven_work_ = work() + periods_forgiven * replica_.step_work();
 }
 
 // The local work is dropped if it began from an outdated or rounded model.
@@ -152,8 +155,7 @@ bool AutoTraining::take_up_arrival(Time now) {
   const RunState state = *std::move(arrival_);
   arrival_.reset();
   attachments().load_from_end_of(state.values);
-  const bool keeps_work = shared_step_ && !is_outside_ &&
-                          state.step <= *shared_step_ + periods_forgiven * plan_.fragments;
+  const bool keeps_work = !is_outside_ && state.work <= forgiven_work_;
   load(state, keeps_work);
   timetable_.state_arrived(steps_begun(), keeps_work, now);
   return true;

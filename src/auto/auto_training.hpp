@@ -126,7 +126,7 @@ class AutoTraining {
   Timetable timetable_;
   Random seeds_;
   std::optional<RunState> arrival_;
-  std::optional<std::uint64_t> shared_step_;  // the latest one in a group
+  std::optional<double> forgiven_work_;  // of a state that the local work still fits
   std::size_t passed_ = 0;
   bool is_outside_ = false;
   bool is_closed_ = false;  // the anchors are final, and the model has not taken them

@@ -136,6 +136,12 @@ std::vector<double> Replica::work_by_fragment() const {
   return work;
 }
 
+double Replica::step_work() const {
+  double most = 0;
+  for (const Part& part : parts_) most = std::max(most, part.lineage.step_work());
+  return most;
+}
+
 bool Replica::has_final_state() const { return std::ranges::all_of(parts_, &Part::is_final); }
 
 }  // namespace moshpit

@@ -49,6 +49,8 @@ class Replica {
   std::uint64_t step_of_state() const;
   Standing standing() const;
   std::vector<double> work_by_fragment() const;
+  // What a recent period has added to the work.
+  double step_work() const;
   bool has_final_state() const;
 
  private:

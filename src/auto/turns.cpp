@@ -18,11 +18,11 @@ Magnitude magnitude_of(double norm, std::uint64_t steps) {
   return {norm, std::max(1.0, static_cast<double>(steps))};
 }
 
-// The chunks of the work that are in the step's mean. Empty if there are none.
-Packed taken_by(const StepOutcome& outcome, Packed sent) {
-  if (std::ranges::count(outcome.chunks, ChunkOutcome::averaged) == 0) return {};
+// The chunks of the work that had this fate in the step. Empty if there are none.
+Packed chunks_of(Packed sent, const StepOutcome& outcome, ChunkOutcome fate) {
+  if (std::ranges::count(outcome.chunks, fate) == 0) return {};
   for (std::size_t i = 0; i < sent.chunks.size(); ++i) {
-    if (outcome.chunks[i] != ChunkOutcome::averaged) sent.chunks[i] = {};
+    if (outcome.chunks[i] != fate) sent.chunks[i] = {};
   }
   return sent;
 }
@@ -177,6 +177,7 @@ void Turns::settle(StepOutcome outcome) {
     lineage.settle(review, is_lone && can_take_own_work(step) ? step.order.samples : of_group);
     take_repair(step, review, keeps_work);
     is_lone ? take_own_work(step) : take_change(step, outcome);
+    if (keeps_work && !is_lone && !step.order.tempo) take_last_work(step, outcome);
     if (review.provenance.tempo) local_.moments().step_ended(review);
   }
   replica_.step_ended(outcome.report.step, replaced_everything(outcome) && is_shared(outcome));
@@ -203,8 +204,10 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
   const bool is_merged = is_in_group && counts && !review.is_behind;
-  change.step_ended(replica_.anchor(step.fragment),
-                    step.work && had_weight ? taken_by(outcome, step.work->change) : Packed(),
+  Packed taken;
+  if (step.work && had_weight)
+    taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);
+  change.step_ended(replica_.anchor(step.fragment), std::move(taken),
                     is_merged ? part.rule.merge() : Merge());
 }
 
@@ -224,6 +227,14 @@ void Turns::take_own_work(const Step& step) {
   }
   replica_.advance_to(step.fragment, step.work->weights);
   change.anchor_caught_up(step.work->weights);
+}
+
+// No later change would bring what the run's last average has failed to take. In the anchor, the
+// closing steps average it.
+void Turns::take_last_work(const Step& step, const StepOutcome& outcome) {
+  if (!step.work || replaced_everything(outcome)) return;
+  replica_.add_mean(step.fragment, chunks_of(step.work->change, outcome, ChunkOutcome::kept));
+  local_.changes()[step.fragment].anchor_jumped(replica_.anchor(step.fragment));
 }
 
 // The group's state is that before the step's change. A healthy peer keeps its buffers, which

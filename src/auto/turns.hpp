@@ -79,6 +79,7 @@ class Turns {
   void take_change(const Step& step, const StepOutcome& outcome);
   bool can_take_own_work(const Step& step) const;
   void take_own_work(const Step& step);
+  void take_last_work(const Step& step, const StepOutcome& outcome);
   void take_repair(const Step& step, const Review& review, bool keeps_work);
   void take_state(const Step& step, const StepOutcome& outcome);
   void discard_work(bool is_broken);

@@ -19,6 +19,8 @@ class Lineage {
 
   Standing standing() const { return standing_; }
   double work() const { return provenance_.work; }
+  // What a recent step has added to that.
+  double step_work() const { return provenance_.step_work; }
   // Whether the next change is to bring the state along, for replicas that differ.
   bool is_state_needed() const { return is_state_needed_; }
 

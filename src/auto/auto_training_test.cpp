@@ -1,0 +1,104 @@
+#include "auto/auto_training.hpp"
+
+#include <cstdint>
+#include <gtest/gtest.h>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace moshpit {
+namespace {
+
+// One of two peers. Each local step adds 1 to all of its weights.
+class TrainingWithAPartner : public testing::Test {
+ protected:
+  static constexpr double samples = 8;
+
+  TrainedModel model() {
+    TrainedModel model;
+    model.parameters = weights;
+    model.gradients = gradients;
+    model.optimizer_step = [this] {
+      for (float& weight : weights) weight += 1;
+    };
+    return model;
+  }
+
+  RunPlan plan() {
+    RunPlan plan = plan_for(model(), TrainingMode::automatic);
+    plan.fragments = 1;
+    plan.steps = steps_for(plan, 1000);
+    return plan;
+  }
+
+  void train() {
+    training.start();
+    training.add_batch(samples, {});
+    training.hand_over_all({});
+  }
+
+  static StepOutcome outcome_of(const StepRequest& request, bool has_mean) {
+    RoundReport round;
+    round.members.resize(2);
+    round.outcome = has_mean ? RoundOutcome::averaged : RoundOutcome::failed;
+    round.chunks.resize(1);
+    round.chunks[0].averaged = has_mean;
+    round.chunks[0].contributors.set(0, has_mean).set(1, has_mean);
+    Review review;
+    review.provenance = request.submission->provenance;
+    review.samples = 2 * samples;
+    review.mean = request.submission->change;
+    if (!has_mean) review.mean.chunks[0] = {};
+    StepOutcome outcome;
+    outcome.report = {request.step, {round}};
+    outcome.chunks = {has_mean ? ChunkOutcome::averaged : ChunkOutcome::kept};
+    outcome.review = std::make_shared<const Review>(std::move(review));
+    return outcome;
+  }
+
+  // Returns whether the local work is still in the weights after it has caught up.
+  bool keeps_work_after(std::uint64_t steps_missed, double periods_of_work_missed) {
+    train();
+    training.end_turn(outcome_of(training.begin({}), true), {});
+    training.add_batch(samples, {});
+    Review review;
+    review.run_state = RunState{1 + steps_missed, std::vector<float>(weights.size(), 10),
+                                (1 + periods_of_work_missed) * 2 * samples};
+    StepOutcome detour;
+    detour.review = std::make_shared<const Review>(std::move(review));
+    training.begin({});
+    training.end_turn(std::move(detour), {});
+    EXPECT_TRUE(training.take_up_arrival({}));
+    training.exchange({});
+    return weights[0] != 10;
+  }
+
+  std::vector<float> weights = std::vector<float>(256);
+  std::vector<float> gradients = weights;
+  AutoTraining training{plan(), model(), 0, 1};
+};
+
+TEST_F(TrainingWithAPartner, TheClosingStepsGetTheWorkOfALastAverageThatFailed) {
+  train();
+  training.hand_over_last_work({});
+  training.prepare_closing();
+  const Time now{};
+  const StepRequest last = training.begin_closing({training.plan().steps, false, now}).value();
+  ASSERT_EQ(last.what, Averaged::change);
+  training.settle(outcome_of(last, false));
+  const StepRequest closing = training.begin_closing({}).value();
+  ASSERT_EQ(closing.what, Averaged::state);
+  EXPECT_NEAR(closing.values[0], 1, 0.02);
+}
+
+// The other side of a partition may have made many more steps.
+TEST_F(TrainingWithAPartner, LocalWorkOutlastsAJumpOfTheStepNumber) {
+  EXPECT_TRUE(keeps_work_after(60, 3));
+}
+
+TEST_F(TrainingWithAPartner, LocalWorkFromAnOutdatedModelIsDropped) {
+  EXPECT_FALSE(keeps_work_after(4, 4));
+}
+
+}  // namespace
+}  // namespace moshpit
