@@ -8,7 +8,7 @@
 namespace moshpit {
 namespace {
 
-// Running means cover about so many turns.
+// Running means cover about so many turns, or more.
 constexpr double turns_remembered = 5;
 // A peer's own distance from the mean may have changed its sign by the time that the mean arrives.
 // The pull then adds to it, by less than the rest of a period damps away.
@@ -18,10 +18,8 @@ constexpr double largest_gain = 4;
 // In local steps, for each of the trend's three stages. Together they look past the ten steps over
 // which an optimizer's own momentum makes even pure noise look straight.
 constexpr double steps_of_a_stage = 12;
-// Cosines between the means and their trend. Noise stays below the first, and steady progress comes
-// near the second.
-constexpr double least_straightness = 0.2;
-constexpr double full_straightness = 0.8;
+// Noise alone gives the running mean of the cosines about this size.
+constexpr double straightness_by_chance = 0.03;
 
 double dot(const ChangeSketch& one, const ChangeSketch& other) {
   return std::inner_product(one.begin(), one.end(), other.begin(), 0.0, std::plus(),
@@ -30,8 +28,8 @@ double dot(const ChangeSketch& one, const ChangeSketch& other) {
 
 }  // namespace
 
-double UpdateRule::RunningMean::add(double value) {
-  count_ = std::min(count_ + 1, turns_remembered);
+double UpdateRule::RunningMean::add(double value, double turns) {
+  count_ = std::min(count_ + 1, std::max(turns, turns_remembered));
   return value_ += (value - value_) / count_;
 }
 
@@ -63,20 +61,22 @@ std::optional<double> UpdateRule::follow_direction(const Stride& group) {
 // Slow peers shorten the mean, and making up for that only restores the learning rate. Noise that
 // cancels between peers shortens it too: what is left of the ratio of the squared lengths says how
 // many periods of one peer the mean is worth (AdaScale, Johnson et al. 2020). That part of the gain
-// is a higher learning rate, so it applies only while the means keep their direction. In the noise
-// around a minimum, and in any oscillation, they do not.
+// is a higher learning rate, so its exponent is the root of the cosine with the trend: 0 around a
+// minimum and in any oscillation, and 1 on a straight path. At 0.25, as in noisy training that
+// still progresses, the mean gets one peer's length, as Adam's step on all batches would have.
 void UpdateRule::observe(const Stride& group) {
   if (group.steps <= 0) return;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
   const std::optional<double> cosine = follow_direction(group);
-  const double straightness = cosine ? straightness_.add(*cosine) : 0;
+  const double turns_of_trend =
+      static_cast<double>(trend_.size()) * steps_of_a_stage / group.fastest_steps;
+  const double straightness = cosine ? straightness_.add(*cosine, turns_of_trend) : 0;
   const double of_fastest = double{group.fastest_length} * group.fastest_length;
   const double shortfall = of_mean > 0 ? std::max(1.0, of_fastest / of_mean) : 1;  // squared
   const double for_speed = std::clamp<double>(group.fastest_steps / group.steps, 1, shortfall);
   const double for_noise = std::max(1.0, shortfall / (for_speed * for_speed));
-  const double trust = std::clamp(
-      (straightness - least_straightness) / (full_straightness - least_straightness), 0.0, 1.0);
-  gain_ = std::min(largest_gain, for_speed * std::lerp(1.0, for_noise, trust));
+  const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
+  gain_ = std::min(largest_gain, for_speed * std::pow(for_noise, trust));
 }
 
 Merge UpdateRule::merge() const { return {pull_of_a_mean, 1 - 1 / gain_}; }

@@ -58,7 +58,7 @@ class UpdateRule {
  private:
   class RunningMean {
    public:
-    double add(double value);
+    double add(double value, double turns = 0);
 
    private:
     double value_ = 0;

@@ -58,6 +58,11 @@ TEST(UpdateRule, NoiseThatCancelsIsMadeUpFor) {
   EXPECT_NEAR(RuleFleet{.noise = 2}.gain(), 1.6, 0.1);
 }
 
+// The mean has a squared length of 1 + 4 in each lane, and its cosine with the trend is near 0.4.
+TEST(UpdateRule, SlowProgressUnderMuchNoiseGetsAtLeastOnePeersLength) {
+  EXPECT_GT((RuleFleet{.drift = 0.25, .noise = 2}.gain()), std::sqrt(17.0 / 5));
+}
+
 TEST(UpdateRule, ItBacksOffAroundAMinimumAndInAnOscillation) {
   EXPECT_LT((RuleFleet{.drift = 0, .noise = 2}.gain()), 1.05);
   EXPECT_LT((RuleFleet{.noise = 2, .turns_back = true}.gain()), 1.05);
