@@ -26,6 +26,7 @@ ConvexProblem ConvexProblem::draw(Random& random) {
   }
   problem.label_noise = noises.at(random.below(noises.size()));
   problem.seed = random.next();
+  problem.steps = problem.seed % 4 == 0 ? 1200 : 400;
   return problem;
 }
 

@@ -17,6 +17,7 @@ struct ConvexProblem {
   static constexpr std::size_t outputs = 32;
 
   Optimizer optimizer = Optimizer::sgd;
+  std::uint64_t steps = 0;
   double lr = 0.01;
   std::vector<double> scales = std::vector<double>(inputs, 1);  // of the inputs
   double label_noise = 0.3;

@@ -12,7 +12,7 @@
 namespace moshpit::sim {
 namespace {
 
-constexpr std::uint64_t convex_steps = 400;
+constexpr double steps_at_speed_1 = 400;
 // Of the first loss. One machine has converged below the first, and a fleet below the second.
 constexpr double converged_alone = 0.05;
 constexpr double converged_together = 0.1;
@@ -22,7 +22,7 @@ double loss_alone(const ConvexProblem& problem) {
   double worst = 0;
   for (std::uint64_t data = 1; data <= 3; ++data) {
     ConvexModel model(problem, Random(data));
-    for (std::uint64_t step = 0; step < convex_steps; ++step) {
+    for (std::uint64_t step = 0; step < problem.steps; ++step) {
       model.compute_gradients();
       model.step();
     }
@@ -45,11 +45,12 @@ bool choose_lr(ConvexProblem& problem, bool is_highest) {
   return true;
 }
 
-// The links make periods of 1 to about 30 steps.
-FleetOptions draw_fleet(Random& random, std::size_t peers) {
+// The links make periods of up to a twelfth of the run, which can be 100 steps. Slower links would
+// take seconds for one frame of this small model, and peers would take each other for dead.
+FleetOptions draw_fleet(Random& random, std::size_t peers, std::uint64_t steps) {
   constexpr std::array speeds{1.0, 0.5, 0.25, 0.1};
   constexpr std::array bulk_weights{1.0, 1.2e3, 4e3, 1e4};
-  FleetOptions options{.speeds = {1}, .steps = convex_steps, .seed = random.next()};
+  FleetOptions options{.speeds = {1}, .steps = steps, .seed = random.next()};
   const bool is_equal = random.chance(0.5);
   while (options.speeds.size() < peers) {
     options.speeds.push_back(is_equal ? 1 : speeds.at(random.below(speeds.size())));
@@ -60,6 +61,7 @@ FleetOptions draw_fleet(Random& random, std::size_t peers) {
   options.network.bulk_weight =
       std::max(1.0, share * bulk_weights.at(random.below(bulk_weights.size())));
   options.pauses_a_step = random.chance(0.3) ? 0.01 : 0;
+  for (double& speed : options.speeds) speed *= static_cast<double>(steps) / steps_at_speed_1;
   return options;
 }
 
@@ -73,15 +75,16 @@ std::optional<ConvexOutcome> run_convex_trial(std::uint64_t seed,
   ConvexProblem problem = ConvexProblem::draw(random);
   if (!choose_lr(problem, random.chance(0.5))) return std::nullopt;
   const std::size_t drawn = 2 + random.below(5);
-  FleetOptions options = draw_fleet(random, peers.value_or(drawn));
+  FleetOptions options = draw_fleet(random, peers.value_or(drawn), problem.steps);
   options.model = [&](Random data) { return std::make_unique<ConvexModel>(problem, data); };
   AutoFleet fleet(options);
   const bool has_finished = fleet.finish();
   const double period =
       fleet.peer(0).auto_training().cadence().value_or(Cadence()).period_in_steps();
-  return ConvexOutcome{loss_alone(problem), has_finished ? fleet.model(0).validation_loss() : 1,
-                       fmt::format("{}; speeds {}, period {:.1f}{}", problem.text(), options.speeds,
-                                   period, options.pauses_a_step > 0 ? ", pauses" : "")};
+  return ConvexOutcome{
+      loss_alone(problem), has_finished ? fleet.model(0).validation_loss() : 1,
+      fmt::format("{}; speeds {::.2g}, period {:.1f}{}", problem.text(), options.speeds, period,
+                  options.pauses_a_step > 0 ? ", pauses" : "")};
 }
 
 }  // namespace moshpit::sim
