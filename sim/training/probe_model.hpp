@@ -22,9 +22,12 @@ class ProbeModel {
   static constexpr std::size_t block = 64;
   using Parameters = std::array<float, 6 * block>;
   static constexpr std::size_t counter = 0;
-  // It moves by a sixteenth of what the counter does. int4 rounds that to zero, so only error
+  // It moves as the counter does, but shares its tensor with the trickle. One bit can hold it back
+  // for a period, which in the counter would look like lost work.
+  static constexpr std::size_t stream = 1;
+  // It moves by a sixteenth of what the stream does. int4 rounds that to zero, so only error
   // feedback can send it. Without a codec the ratio stays exact, because it is a power of two.
-  static constexpr std::size_t trickle = 1;
+  static constexpr std::size_t trickle = 2;
   static constexpr float trickle_ratio = 1.0F / 16;
   // One bit sends only the larger value of a tensor of two, so in auto mode a half will do.
   static constexpr float trickle_ratio_in(TrainingMode mode) {
@@ -36,16 +39,17 @@ class ProbeModel {
 
   // Rounding errors spread within a tensor, so each role is a tensor of its own.
   static constexpr const char* layout =
-      "parameter counter [2] real\nparameter a [62] real\nparameter canary [1] real\n"
+      "parameter counter [1] real\nparameter stream [2] real\n"
+      "parameter a [61] real\nparameter canary [1] real\n"
       "parameter b [63] real\nparameter learnt1 [2] real\nparameter c [62] real\n"
       "parameter learnt2 [1] real\nparameter d [63] real\nparameter learnt3 [3] real\n"
       "parameter e [125] real";
 
   // In batches. The counter moves so little that it does not show in the norm of an update.
   static double counted(const Parameters& parameters) { return parameters[counter] / count_unit; }
-  // How many batches the trickle is behind its share of the counter.
+  // How many batches the trickle is behind its share of the stream.
   static double unsent(const Parameters& parameters, float ratio) {
-    return (double{ratio * parameters[counter]} - parameters[trickle]) / count_unit;
+    return (double{ratio * parameters[stream]} - parameters[trickle]) / count_unit;
   }
 
   // With padding, all roles lie in the first fragment, and each fragment has several chunks.
@@ -65,7 +69,8 @@ class ProbeModel {
   // The optimizer step that takes these gradients adds `batches` to the counter.
   void compute_gradients(double batches, float ratio = trickle_ratio) {
     gradients_[counter] = static_cast<float>(-batches * count_unit / learning_rate);
-    gradients_[trickle] = ratio * gradients_[counter];
+    gradients_[stream] = gradients_[counter];
+    gradients_[trickle] = ratio * gradients_[stream];
     gradients_[canary] = 0;
     for (const std::size_t i : learnt) {
       gradients_[i] = parameters_[i] - targets_[i] + static_cast<float>(random_.normal());
