@@ -1,12 +1,13 @@
 // Auto mode loses none of the peers' work, and keeps to its shares of the time and the bytes.
 #include <gtest/gtest.h>
 #include <memory>
+#include <numeric>
+#include <vector>
 
 #include "auto/auto_training.hpp"
 #include "sim/training/auto_fleet.hpp"
 #include "sim/training/convex_model.hpp"
 #include "sim/training/probe_model.hpp"
-#include "sim/training/training_trial.hpp"
 #include "wire/chunk.hpp"
 
 namespace moshpit::sim {
@@ -14,14 +15,36 @@ namespace {
 
 using namespace std::chrono_literals;
 
+// Each step adds 1 to each weight. Without noise, the rule has nothing to make up for.
+class SlopeModel final : public FleetModel {
+ public:
+  TrainedModel trained() override {
+    return {weights_, gradients_, {}, {}, [this] {
+              for (float& weight : weights_) weight += 1;
+            }};
+  }
+  void compute_gradients() override {}
+  const std::vector<float>& parameters() const override { return weights_; }
+  double validation_loss(const std::vector<float>& weights) const override {
+    return -std::accumulate(weights.begin(), weights.end(), 0.0) /
+           static_cast<double>(weights.size());
+  }
+
+ private:
+  std::vector<float> weights_ = std::vector<float>(8192);
+  std::vector<float> gradients_ = weights_;
+};
+
 TEST(AutoProgress, LateAveragesKeepTheLearningRate) {
-  TrialPlan plan = TrialPlan::draw(2, {.peers = 4, .is_auto = true});
-  plan.faults.clear();
-  plan.speeds.clear();
-  plan.oversleeper.reset();
-  plan.bulk_weight = 1e5;
-  const double learnt = run_training_trial(plan, 2).batches_learnt / (4 * 160);
-  EXPECT_NEAR(learnt, 1, 0.01);
+  FleetOptions options{.steps = 2000, .network = slow_links()};
+  options.network.bulk_weight = 4e3;
+  options.model = [](Random) { return std::make_unique<SlopeModel>(); };
+  AutoFleet fleet(options);
+  fleet.run_for(400 * FleetOptions::local_step);  // until the residuals have their size
+  const double before = fleet.model(0).validation_loss();
+  fleet.run_for(1200 * FleetOptions::local_step);
+  ASSERT_GT(fleet.peer(0).auto_training().cadence().value_or(Cadence()).period_in_steps(), 8);
+  EXPECT_NEAR((before - fleet.model(0).validation_loss()) / 1200, 1, 0.01);
 }
 
 TEST(AutoProgress, AFragmentWithoutNewWorkHasAWeightForWhatPackingHasLeft) {

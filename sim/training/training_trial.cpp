@@ -301,8 +301,7 @@ TrainingTrialOutcome Trial::run() {
   for (const TrainingFault& fault : plan.faults) schedule(fault);
   while (!collect_ends() && now() < 1000s) world_.run_until(world_.now() + 1s);
   auto findings = checker.conclude();
-  return {std::move(findings), checker.steps_compared(), checker.steps_summed(), world_.trace(),
-          ProbeModel::counted(devices_[0]->parameters())};
+  return {std::move(findings), checker.steps_compared(), checker.steps_summed(), world_.trace()};
 }
 
 }  // namespace

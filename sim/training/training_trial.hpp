@@ -17,8 +17,7 @@ struct TrainingTrialOutcome {
   std::vector<Finding> findings;
   std::size_t steps_compared = 0;
   std::size_t steps_summed = 0;
-  std::uint64_t trace = 0;    // of all messages
-  double batches_learnt = 0;  // by the final model of peer 0
+  std::uint64_t trace = 0;  // of all messages
 };
 
 // `log`, if set, gets one line for each step of each peer.
