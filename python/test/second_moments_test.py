@@ -146,6 +146,15 @@ class Summary(OptimizerRuns):
         view = model._vectors["optimizer_state"].views["bias:exp_avg_sq"]
         self.assert_close(view / (1 - 0.999**2), [9.0] * 3, 1e-5)
 
+    def test_sparse_updates_reach_state_in_the_flat_vector(self):
+        models = [peer(SparseAdam, module=module_of({"a": (2,), "b": (3,), "c": (40,)}))
+                  for _ in range(2)]
+        models[0].fetch("optimizer_state")
+        for model in models:
+            model.module.b.grad = torch.tensor([0.0, 2.0, 0.0]).to_sparse()
+            model.optimizer_step()
+        self.assertEqual(*(one.optimizer.state[one.module.b]["exp_avg"].tolist() for one in models))
+
     def test_zero_or_invalid_means_change_nothing(self):
         for value in (0.0, -1.0, torch.nan, torch.inf):
             model, new = peer(steps=2), peer()

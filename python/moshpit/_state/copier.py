@@ -76,7 +76,8 @@ def move_into(vector: Vector, state: dict[str, Tensor]) -> None:
     movable = {name: one for name, one in state.items()
                if placement_of(one) == placement_of(vector.views[name]) and _owns_memory(one)}
     for name, tensor in movable.items():
-        tensor.data = vector.views[name].copy_(tensor)
+        # A storage of its own: PyTorch adds a sparse update at twice a view's storage offset.
+        tensor.data = torch.from_numpy(vector.views[name].copy_(tensor).numpy())
         vector.copies.discard(name)
     if movable:
         return_freed_memory()
