@@ -84,8 +84,8 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   endforeach()
   # Costs that outlast a slow link on a grid. A healed partition. Several late groups in one round.
   # A peer that steps aside while it is awaited, a returning peer's codec, a slow link on a grid,
-  # and a replay that has no donor for a while.
-  foreach(seed 300 2012 2492 3931 4078 4429 4465)
+  # a replay that has no donor for a while, a slow link that thaws, and one that replays too slowly.
+  foreach(seed 300 2012 2223 2492 2581 3931 4078 4429 4465)
     moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2)
   endforeach()
   add_test(NAME convergence COMMAND check_convergence 1 ${first_seeds})

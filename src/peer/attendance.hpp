@@ -13,6 +13,7 @@
 // AttendanceDriver does the I/O.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -96,6 +97,10 @@ class Attendance {
   void fell_behind() { detour_.phase = Phase::seeking_sponsor; }
   // From now on the members are asked to wait.
   void came_near(Duration longest_wait, Time now);
+  // The members' period shrinks once they are without the slow link that has set it.
+  void shorten_wait(Duration longest_wait) {
+    detour_.longest_wait = std::min(detour_.longest_wait, longest_wait);
+  }
   // Whether the replay's state is to be taken now. `step`: Replay::step(). `awaited_after`: the
   // last step that the members make without this peer, once they have heard of it.
   bool takes_state(std::optional<std::uint64_t> step, std::optional<std::uint64_t> awaited_after,

@@ -215,9 +215,12 @@ Task<bool> AttendanceDriver::draw_level(Replayer& replayer) {
     averager_.ask_to_be_awaited(step.value_or(0));
     std::optional<std::uint64_t> awaited_after;
     if (averager_.was_heard()) awaited_after = averager_.steps_before_awaited();
+    attendance_.shorten_wait(replayer.replay().longest_wait(network_.usual_round_trip()));
     if (attendance_.takes_state(step, awaited_after, now())) co_return true;
     co_await replayer.await_news();
   }
+  // The search for a sponsor queues behind the replay's requests, and nobody is to wait for that.
+  if (!attendance_.is_replaying()) stand_aside();
   co_return false;
 }
 
