@@ -1,7 +1,9 @@
 #include "auto/own_change.hpp"
 
+#include <array>
 #include <cmath>
 #include <functional>
+#include <numeric>
 #include <utility>
 
 #include "base/norms.hpp"
@@ -56,6 +58,27 @@ void subtract(const Packed& change, double factor, std::size_t chunk, ChunkTenso
              values);
 }
 
+// `move` is pull * (mean - sent). Returns the share of that way which still lies between the
+// weights and the anchor.
+float share_still_to_go(std::span<const float> move, float pull, const WeightPieces& weights,
+                        Range range, std::span<const float> anchor) {
+  constexpr std::size_t lanes = 8;  // which the compiler can vectorise
+  std::array<double, lanes> products{};
+  for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {
+    const auto add = [&](std::size_t i, std::size_t lane) {
+      products[lane] += double{anchor[at + i] - own[i]} * move[at + i];
+    };
+    std::size_t i = 0;
+    for (; i + lanes <= own.size(); i += lanes) {
+      for (std::size_t lane = 0; lane < lanes; ++lane) add(i + lane, lane);
+    }
+    for (; i < own.size(); ++i) add(i, 0);
+  });
+  const double length = norm_of(move);
+  const double share = pull * std::reduce(products.begin(), products.end()) / (length * length);
+  return share > 0 ? static_cast<float>(std::min(share, 1.0)) : 0;
+}
+
 }  // namespace
 
 OwnChange::OwnChange(Range range, std::span<const ChunkShape> chunks, Values anchor)
@@ -78,7 +101,7 @@ void OwnChange::step_failed() {
 void OwnChange::step_ended(Values anchor, Packed taken, Merge merge) {
   if (taken.empty()) step_failed();
   if (!std::exchange(under_way_, {}).empty()) taken_.push_back({std::move(taken), merge.pull});
-  surplus_ += merge.pull + merge.lead - 1;
+  merges_ = {merges_.pull + merge.pull, merges_.lead + merge.lead};
   ++means_;
   move_anchor(std::move(anchor));
 }
@@ -143,10 +166,16 @@ void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, std::span<
     });
   }
   // A jump cannot be told from the means beside it, so those are taken plainly.
-  const auto surplus = static_cast<float>(has_jumped_ ? 0 : surplus_ / means_);
-  for (std::size_t i = 0; i < room.size(); ++i) room[i] = surplus * (anchor[i] - base[i]);
-  for (const auto& [sent, pull] : taken_) {
-    subtract(sent, has_jumped_ ? 1 : pull, chunk, chunks_[chunk].tensors, room);
+  const auto pull = static_cast<float>(has_jumped_ ? 1 : merges_.pull / means_);
+  const auto lead = static_cast<float>(has_jumped_ ? 0 : merges_.lead / means_);
+  for (std::size_t i = 0; i < room.size(); ++i) room[i] = pull * (anchor[i] - base[i]);
+  for (const auto& [sent, of_sent] : taken_) {
+    subtract(sent, has_jumped_ ? 1 : of_sent, chunk, chunks_[chunk].tensors, room);
+  }
+  // Only a peer that had weight in a mean has a pull below 1.
+  const float share = pull < 1 ? share_still_to_go(room, pull, weights, range, anchor) : 1;
+  for (std::size_t i = 0; i < room.size(); ++i) {
+    room[i] = share * room[i] + (lead - 1) * (anchor[i] - base[i]);
   }
   add_to_sketch(room, chunk, explained_);
   for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {
@@ -185,7 +214,8 @@ void OwnChange::pack_chunk(std::size_t chunk, std::span<float> change, const Pas
 void OwnChange::end_pass(const WeightPieces& weights, const PassOrder& order, PackedWork work) {
   base_ = anchor_;
   taken_.clear();
-  surplus_ = means_ = 0;
+  merges_ = {0, 0};
+  means_ = 0;
   has_jumped_ = is_discarded_ = false;
   if (order.kind == PassOrder::Kind::apply) return;
   norm_ = work.norm = std::sqrt(work.norm);

@@ -104,7 +104,7 @@ class OwnChange {
   Packed under_way_;
   // Of the means that the weights lack.
   std::vector<Taken> taken_;
-  double surplus_ = 0;  // the sum of what the weights get beyond each, as a share of it
+  Merge merges_{0, 0};  // their sum
   double means_ = 0;
   bool has_jumped_ = false;
   bool is_discarded_ = false;

@@ -88,6 +88,16 @@ TEST_F(OwnChangeTest, ThePullTakesAPartOfTheWayToTheMean) {
   EXPECT_NEAR(weights[0], 6, 1e-5);
 }
 
+TEST_F(OwnChangeTest, ThePullLeavesOutTheWayThatThePeerHasGoneMeanwhile) {
+  for (const auto& [own, expected] : {std::pair(5.0F, 8.0F), {12.0F, 12.0F}, {-10.0F, -4.0F}}) {
+    OwnChange late({0, size}, shapes, std::vector<float>(size));
+    std::ranges::fill(weights, own);
+    late.step_ended(std::vector<float>(size, 10), {}, {0.6, 0});
+    late.pass({weights}, {});
+    EXPECT_NEAR(weights[0], expected, 1e-4);
+  }
+}
+
 TEST_F(OwnChangeTest, ARepairKeepsTheWorkAndGetsNoLead) {
   train(1);
   std::vector<float> expected = weights;

@@ -10,8 +10,8 @@ namespace {
 
 // Running means cover about so many turns, or more.
 constexpr double turns_remembered = 5;
-// A peer's own distance from the mean may have changed its sign by the time that the mean arrives.
-// The pull then adds to it, by less than the rest of a period damps away.
+// In some directions, a peer's own distance from the mean has changed its sign by the time that the
+// mean arrives. The pull adds to it there, by less than the rest of a period damps away.
 constexpr double pull_of_a_mean = 0.6;
 // A lead of 0.75. With more, the rounding errors of one bit would build up in it.
 constexpr double largest_gain = 4;
