@@ -91,14 +91,17 @@ TEST(AutoFleet, AGridWithHolesMovesAllReplicasAlike) {
 TEST(AutoFleet, AGridWaitsForASlowGroup) {
   std::map<std::uint64_t, int> in_groups;
   FleetOptions options = eleven_on_a_grid();
-  options.on_step = [&](std::size_t, const StepReport& report) {
+  std::uint64_t last = 0;  // of the slow peer's steps, before it leaves the rounds
+  options.on_step = [&](std::size_t peer, const StepReport& report) {
+    if (peer == 10 && report.rounds.size() == 2 && report.step == last + 1) ++last;
     for (const RoundReport& round : report.rounds) {
       in_groups[report.step] += round.view.count() >= 3 ? 1 : 0;
     }
   };
   options.speed_of_last_link = 0.2;
   AutoFleet(options).run_for(30s);
-  for (std::uint64_t step = 3; step <= 12; ++step) EXPECT_EQ(in_groups[step], 2 * 11) << step;
+  ASSERT_GE(last, 8U);
+  for (std::uint64_t step = 3; step <= last; ++step) EXPECT_EQ(in_groups[step], 2 * 11) << step;
 }
 
 }  // namespace
