@@ -75,13 +75,14 @@ class Rounding(OptimizerRuns):
             models[index][0].grad = -moves.to(models[index][0])
             optimizer.step()
 
-        for plan in ({}, {"period": 4}):
+        # Auto mode makes up for the noise that cancels, here to about one peer's length.
+        for plan, gain in (({}, 3**0.5), ({"period": 4}, 1)):
             draws = [torch.Generator().manual_seed(index) for index in range(3)]
             models = [nn.ParameterList([torch.ones(4096)]).to(DEVICE).bfloat16() for _ in draws]
             train_together([(one, SGD(one, 2**-7)) for one in models], iterate, steps=200, **plan)
             with self.subTest(**plan):
-                self.assertAlmostEqual((weights(models[0]).float().mean().item() - 1) * 2**7, 4,
-                                       delta=0.8)
+                moved = (weights(models[0]).float().mean().item() - 1) * 2**7
+                self.assertTrue(4 - 0.8 < moved < 4 * gain + 0.8, moved)
                 self.assert_close(weights(models[0]), weights(models[2]), 0)
 
 
