@@ -81,6 +81,7 @@ struct MemberTraffic {
   // The time spent on those chunks of this peer's slice for which its part came last.
   Duration waited{0};
   Duration contributed{0};  // until the last of its parts of this peer's slice had come
+  bool is_owner = false;    // it has sent results, so it has timed the others' parts
 };
 
 struct RoundReport {

@@ -48,7 +48,7 @@ std::vector<PeerId> SlowMembers::round_ended(const RoundReport& report, bool is_
   for (std::size_t i = 0; i < times.size(); ++i) {
     if (report.traffic[i].contributed > limit) {
       late.push_back(report.members[i]);
-    } else if (report.traffic[i].bytes_sent > 0) {
+    } else if (report.traffic[i].is_owner) {
       own.witnesses.push_back(report.members[i]);
     }
   }

@@ -30,7 +30,7 @@ class SlowMembers {
  private:
   struct OwnRound {
     RoundTime time;
-    std::vector<PeerId> witnesses{};  // with whom it exchanged values, and who were not late
+    std::vector<PeerId> witnesses{};  // the owners of its contributions, unless they were late
     bool was_narrow = false;          // the round was slow, and its link the narrowest
   };
 

@@ -244,6 +244,7 @@ void Round::hear(const PeerId& from, Bytes frame) {
   const auto chunk = decode_chunk(frame);
   if (chunk && chunk->header.kind == ChunkKind::contribution)
     traffic_.contribution_came(*member, bytes);
+  if (chunk && chunk->header.kind == ChunkKind::result) traffic_.result_came(*member);
   const bool counts = !reducer_.settled();
   const std::uint64_t completed = reducer_.counters().completed;
   const Time before = network_.loop().this_instant();

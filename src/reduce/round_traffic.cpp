@@ -103,7 +103,7 @@ std::vector<MemberTraffic> RoundTraffic::of_members() const {
     const double goodput = line.came > 0 && duration > Duration::zero()
                                ? static_cast<double>(line.came) / seconds(duration)
                                : 0;
-    all.push_back({line.sent, line.came, goodput, line.waited, line.contributed});
+    all.push_back({line.sent, line.came, goodput, line.waited, line.contributed, line.is_owner});
   }
   return all;
 }

@@ -28,6 +28,7 @@ class RoundTraffic {
   // `chunk_bytes_received`: from all members, since the round began.
   void came(std::size_t from, std::size_t bytes, std::uint64_t chunk_bytes_received);
   void contribution_came(std::size_t from, std::size_t bytes);
+  void result_came(std::size_t from) { lines_[from].is_owner = true; }
   // The member's frame was the last one that a chunk of this peer's slice waited for.
   void completed_by(std::size_t member);
 
@@ -55,6 +56,7 @@ class RoundTraffic {
     Duration waited{0};
     Duration contributed{0};
     std::uint64_t came_until_contributed = 0;
+    bool is_owner = false;
   };
 
   Network& network_;
