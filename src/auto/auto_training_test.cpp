@@ -91,6 +91,22 @@ TEST_F(TrainingWithAPartner, TheClosingStepsGetTheWorkOfALastAverageThatFailed) 
   EXPECT_NEAR(closing.values[0], 1, 0.02);
 }
 
+// Another peer may still begin the step early, and old work would be all that this one gives.
+TEST_F(TrainingWithAPartner, PackedWorkStaysFreshWhenItsTurnIsPutOff) {
+  train();
+  StepOutcome outcome = outcome_of(training.begin({}), true);
+  train();
+  Review review = *outcome.review;
+  review.provenance.tempo = Tempo{.costs = {.sending = 60, .has_company = true}};
+  outcome.review = std::make_shared<const Review>(std::move(review));
+  training.end_turn(std::move(outcome), {});
+  for (int step = 1; step < 20; ++step) {
+    training.add_batch(samples, {});
+    training.exchange({});
+  }
+  EXPECT_GE(training.begin({}).submission->provenance.gauges[update_gauge].now.scale, 15);
+}
+
 // The other side of a partition may have made many more steps.
 TEST_F(TrainingWithAPartner, LocalWorkOutlastsAJumpOfTheStepNumber) {
   EXPECT_TRUE(keeps_work_after(60, 3));
@@ -98,6 +114,30 @@ TEST_F(TrainingWithAPartner, LocalWorkOutlastsAJumpOfTheStepNumber) {
 
 TEST_F(TrainingWithAPartner, LocalWorkFromAnOutdatedModelIsDropped) {
   EXPECT_FALSE(keeps_work_after(4, 4));
+}
+
+// Otherwise the small norm of a warm-up would pass for that of a whole period, and the next update
+// of every peer would be an outlier.
+TEST(AutoTraining, AFragmentThatHardlyMovesAddsNoStepsToTheNormOfAnother) {
+  std::vector<float> weights(512);
+  std::vector<float> gradients(512);
+  const auto step = [&] {
+    weights.front() += 1;
+    weights.back() += 1e-6F;
+  };
+  const TrainedModel model{weights, gradients, {}, {}, step};
+  RunPlan plan = plan_for(model, TrainingMode::automatic);
+  plan.fragments = 2;
+  AutoTraining training(plan, model, 0, 1);
+  const auto update_after = [&](int steps) {
+    for (int i = 0; i < steps; ++i) training.add_batch(8, {});
+    training.hand_over_all({});
+    return training.begin({}).submission->provenance.gauges[update_gauge].now;
+  };
+  update_after(2);
+  const Magnitude update = update_after(30);
+  EXPECT_NEAR(update.norm, 2, 0.01);
+  EXPECT_NEAR(update.scale, 2, 0.01);
 }
 
 }  // namespace

@@ -62,8 +62,9 @@ FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
     const std::uint32_t fragment = (latest_fragment_ + ahead) % plan_.fragments;
     const OwnChange& change = changes_[fragment];
     start = std::max({start, now, earliest_turn(fragment)});
-    const bool is_near = is_outside ? ahead == 1 : start <= horizon || turns_[fragment].steps == 0;
-    // While a step is late, its fragment is packed again, ever less often.
+    const bool is_expected = turns_[fragment].steps == 0 || change.steps_waiting() > 0;
+    const bool is_near = is_outside ? ahead == 1 : start <= horizon || is_expected;
+    // While a step is late or put off, its fragment is packed again, ever less often.
     due[fragment] = is_near && 3 * change.steps_ahead() > change.steps_waiting();
     // The closing steps may begin before the caller is back.
     if (is_at_the_end() && !is_outside) {

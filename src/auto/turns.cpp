@@ -133,19 +133,22 @@ Provenance Turns::inspect(Step& step, Magnitude estimates) {
 
 // Healthy peers may train different parts of a model, such as different experts. So a fragment's
 // update is judged together with the latest ones of the other fragments. A peer with nothing new
-// repeats its latest norm, which is still a measure for the others.
+// repeats its latest norm, which is still a measure for the others. The fragments' numbers of steps
+// differ, and each counts as much as its fragment moves.
 Magnitude Turns::update_of_model(const Step& step) {
   Part& own = parts_[step.fragment];
   if (step.work && step.work->norm != 0)
     own.update = magnitude_of(step.work->norm, own.steps_begun);
-  Magnitude whole;
+  double norm = 0;
+  double norm_of_a_step = 0;
   for (std::uint32_t i = 0; i < parts_.size(); ++i) {
     const OwnChange& change = local_.changes()[i];
     const Magnitude part =
         parts_[i].update.value_or(magnitude_of(change.norm(), change.steps_waiting()));
-    whole = {std::hypot(whole.norm, part.norm), std::max(whole.scale, part.scale)};
+    norm = std::hypot(norm, part.norm);
+    norm_of_a_step = std::hypot(norm_of_a_step, part.norm / part.scale);
   }
-  return whole;
+  return {norm, norm > 0 ? std::max(1.0, norm / norm_of_a_step) : 1};
 }
 
 // --- the outcome ---
