@@ -45,6 +45,11 @@ TEST(AutoProgress, LateAveragesKeepTheLearningRate) {
   fleet.run_for(1200 * FleetOptions::local_step);
   ASSERT_GT(fleet.peer(0).auto_training().cadence().value_or(Cadence()).period_in_steps(), 8);
   EXPECT_NEAR((before - fleet.model(0).validation_loss()) / 1200, 1, 0.01);
+
+  // The owners drop their residuals at the end, and nothing else may be lost.
+  const double period = fleet.peer(0).auto_training().cadence().value().period_in_steps();
+  ASSERT_TRUE(fleet.finish());
+  EXPECT_NEAR(-fleet.model(0).validation_loss(), 2000, 1.5 * period);
 }
 
 TEST(AutoProgress, AFragmentWithoutNewWorkHasAWeightForWhatPackingHasLeft) {

@@ -58,15 +58,17 @@ void subtract(const Packed& change, double factor, std::size_t chunk, ChunkTenso
              values);
 }
 
-// `move` is pull * (mean - sent). Returns the share of that way which still lies between the
-// weights and the anchor.
-float share_still_to_go(std::span<const float> move, float pull, const WeightPieces& weights,
-                        Range range, std::span<const float> anchor) {
+// `move` is -pull * sent. Returns the share of the sent change that still lies between the base and
+// the weights.
+float share_not_undone(std::span<const float> move, float pull, const WeightPieces& weights,
+                       Range range, std::span<const float> base) {
+  const double length = norm_of(move);
+  if (length == 0) return 1;
   constexpr std::size_t lanes = 8;  // which the compiler can vectorise
   std::array<double, lanes> products{};
   for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {
     const auto add = [&](std::size_t i, std::size_t lane) {
-      products[lane] += double{anchor[at + i] - own[i]} * move[at + i];
+      products[lane] += double{base[at + i] - own[i]} * move[at + i];
     };
     std::size_t i = 0;
     for (; i + lanes <= own.size(); i += lanes) {
@@ -74,7 +76,6 @@ float share_still_to_go(std::span<const float> move, float pull, const WeightPie
     }
     for (; i < own.size(); ++i) add(i, 0);
   });
-  const double length = norm_of(move);
   const double share = pull * std::reduce(products.begin(), products.end()) / (length * length);
   return share > 0 ? static_cast<float>(std::min(share, 1.0)) : 0;
 }
@@ -168,14 +169,14 @@ void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, std::span<
   // A jump cannot be told from the means beside it, so those are taken plainly.
   const auto pull = static_cast<float>(has_jumped_ ? 1 : merges_.pull / means_);
   const auto lead = static_cast<float>(has_jumped_ ? 0 : merges_.lead / means_);
-  for (std::size_t i = 0; i < room.size(); ++i) room[i] = pull * (anchor[i] - base[i]);
+  std::ranges::fill(room, 0.0F);
   for (const auto& [sent, of_sent] : taken_) {
     subtract(sent, has_jumped_ ? 1 : of_sent, chunk, chunks_[chunk].tensors, room);
   }
   // Only a peer that had weight in a mean has a pull below 1.
-  const float share = pull < 1 ? share_still_to_go(room, pull, weights, range, anchor) : 1;
+  const float share = pull < 1 ? share_not_undone(room, pull, weights, range, base) : 1;
   for (std::size_t i = 0; i < room.size(); ++i) {
-    room[i] = share * room[i] + (lead - 1) * (anchor[i] - base[i]);
+    room[i] = share * room[i] + (share * pull + lead - 1) * (anchor[i] - base[i]);
   }
   add_to_sketch(room, chunk, explained_);
   for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {

@@ -34,6 +34,24 @@ class OwnChangeTest : public ::testing::Test {
     change.step_ended(anchor, work.change, merge);
   }
 
+  // Each is the value of all weights, with an anchor of 0.
+  struct LateMean {
+    float sent = 0;
+    float now = 0;
+    float mean = 0;
+  };
+  // How far a pull of 0.5 moves the weights.
+  float pull_after(LateMean values) {
+    OwnChange late({0, size}, shapes, std::vector<float>(size));
+    std::ranges::fill(weights, values.sent);
+    late.pass({weights}, {PassOrder::Kind::pack, Codec::int8});
+    const PackedWork work = late.take_work().value();
+    std::ranges::fill(weights, values.now);
+    late.step_ended(std::vector(size, values.mean), work.change, {0.5, 0});
+    late.pass({weights}, {});
+    return weights[0] - values.now;
+  }
+
   std::vector<ChunkShape> shapes = chunk_shapes(size, {});
   std::vector<float> weights = std::vector<float>(size);
   std::vector<float> anchor = weights;
@@ -88,14 +106,15 @@ TEST_F(OwnChangeTest, ThePullTakesAPartOfTheWayToTheMean) {
   EXPECT_NEAR(weights[0], 6, 1e-5);
 }
 
-TEST_F(OwnChangeTest, ThePullLeavesOutTheWayThatThePeerHasGoneMeanwhile) {
-  for (const auto& [own, expected] : {std::pair(5.0F, 8.0F), {12.0F, 12.0F}, {-10.0F, -4.0F}}) {
-    OwnChange late({0, size}, shapes, std::vector<float>(size));
-    std::ranges::fill(weights, own);
-    late.step_ended(std::vector<float>(size, 10), {}, {0.6, 0});
-    late.pass({weights}, {});
-    EXPECT_NEAR(weights[0], expected, 1e-4);
-  }
+TEST_F(OwnChangeTest, ThePullShrinksByTheShareThatThePeerHasUndone) {
+  EXPECT_NEAR(pull_after({.sent = 8, .now = 8, .mean = 2}), -3, 0.1);
+  EXPECT_NEAR(pull_after({.sent = 8, .now = 4, .mean = 2}), -1.5, 0.1);
+  EXPECT_NEAR(pull_after({.sent = 8, .now = -8, .mean = 2}), 0, 0.1);
+}
+
+TEST_F(OwnChangeTest, ThePullsOfPeersThatGoOnCancel) {
+  EXPECT_NEAR(pull_after({.sent = 2, .now = 6, .mean = 4}), 1, 0.1);
+  EXPECT_NEAR(pull_after({.sent = 6, .now = 10, .mean = 4}), -1, 0.1);
 }
 
 TEST_F(OwnChangeTest, ARepairKeepsTheWorkAndGetsNoLead) {

@@ -12,7 +12,7 @@ namespace {
 constexpr double turns_remembered = 5;
 // In some directions, a peer's own distance from the mean has changed its sign by the time that the
 // mean arrives. The pull adds to it there, by less than the rest of a period damps away.
-constexpr double pull_of_a_mean = 0.6;
+constexpr double pull_of_a_mean = 0.5;
 // A lead of 0.75. With more, the rounding errors of one bit would build up in it.
 constexpr double largest_gain = 4;
 // In local steps, for each of the trend's three stages. Together they look past the ten steps over

@@ -16,10 +16,10 @@
 // 5. The lead makes up for a mean that is shorter than the fastest peer's change. It is sent with
 //    the next change, so it is Nesterov momentum that needs no memory. Where the local steps reach
 //    a minimum anyway they undo it, which keeps it stable where a higher learning rate is not.
-// 6. A mean is late, so the pull leaves out the part of the way that the peer has gone by itself
-//    meanwhile. It would bring back a spike that is over. And the pull is below 1, because all of
-//    the way at once could feed the oscillations of an optimizer's momentum. The rest stays in
-//    W - A for the next turn.
+// 6. A mean is late, so the pull shrinks by the share of `sent` that the peer has undone meanwhile.
+//    It would bring back a spike that is over. Otherwise all peers have the same pull, so that
+//    their rounding errors cancel. It is below 1, because all of the way at once could feed the
+//    oscillations of an optimizer's momentum. The rest stays in W - A for the next turn.
 // 7. The last average is exact, so the ones just before it would only add errors that training has
 //    no time to correct. They take no work, and the owners drop their residuals, for which
 //    training has made up by then.
