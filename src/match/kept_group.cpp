@@ -182,6 +182,13 @@ bool KeptGroup::has_outsider() const {
   return !std::ranges::all_of(expected(), [this](const PeerId& peer) { return is_member(peer); });
 }
 
+bool KeptGroup::member_has_begun(std::uint64_t step) const {
+  return std::ranges::any_of(speakers_, [&](const auto& speaker) {
+    const auto& said = speaker.second.said;
+    return said.lower_bound({step, 0}) != said.end() && is_member(speaker.first);
+  });
+}
+
 bool KeptGroup::is_member(const PeerId& peer) const {
   return group_ && std::ranges::count(group_->members, peer, &Contact::id) > 0;
 }

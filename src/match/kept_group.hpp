@@ -53,6 +53,8 @@ class KeptGroup {
   std::vector<PeerId> expected() const;
   // Whether one of them is not in the group.
   bool has_outsider() const;
+  // Whether another member has begun this step, or a later one.
+  bool member_has_begun(std::uint64_t step) const;
 
   Messages take_messages() { return std::exchange(messages_, {}); }
 

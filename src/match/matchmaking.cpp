@@ -196,6 +196,13 @@ Task<std::optional<Group>> Matchmaking::renew_group(RoundTime time, RenewalTerms
   co_return group;
 }
 
+Task<> Matchmaking::await_member_in(std::uint64_t step) {
+  while (!kept_.member_has_begun(step)) {
+    changed_.reset();
+    co_await changed_.wait();  // the caller cancels it
+  }
+}
+
 // Sends its messages, and tells a search whom to expect: the DHT shows those peers too late.
 void Matchmaking::follow_kept() {
   for (const auto& [to, note] : kept_.take_messages()) tell(to, note);

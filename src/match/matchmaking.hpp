@@ -40,6 +40,8 @@ class Matchmaking final : public Service {
 
   // Tries to renew the kept group. If that gives nothing, call find_group() for the same time.
   Task<std::optional<Group>> renew_group(RoundTime time, RenewalTerms terms);
+  // Until another member of the kept group has begun this step, however long that takes.
+  Task<> await_member_in(std::uint64_t step);
   KeptGroup& kept() { return kept_; }
   // Whether a linked peer that accepts connections is known to be averaging.
   bool expects_host() const;

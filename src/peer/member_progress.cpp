@@ -32,6 +32,16 @@ constexpr Duration worth_explaining = 1s;
 // A peer that waits has no other news, and that is when an operator looks.
 constexpr Duration told_while_waiting = 2s;
 
+Task<> store(Task<bool> task, bool& result) {
+  const bool value = co_await task;
+  result = value;
+}
+
+Task<> set_after(Task<> task, Event& ended) {
+  co_await task;
+  ended.set();
+}
+
 MemberStatus status_of(const Standing& standing) {
   const Progress& progress = standing.progress;
   MemberStatus status{standing.member.id, progress.step,       progress.local_steps,
@@ -223,9 +233,16 @@ Task<> MemberProgress::say_farewell(Time deadline) {
   co_await farewell.join_until(deadline);
 }
 
+// A lookup can hang on a peer with a slow link for longer than a group waits. So once a member of
+// the kept group has begun the step, the others follow it.
 Task<bool> MemberProgress::meet(std::uint64_t step, Time deadline) {
   turn_to(Activity::finishing);
-  const bool all_came = co_await await_all_at(step, deadline);
+  bool all_came = true;
+  Event ended(network_.loop());
+  TaskGroup waits(network_.loop());
+  waits.spawn(set_after(store(await_all_at(step, deadline), all_came), ended));
+  waits.spawn(set_after(averager_.await_member_in(step), ended));
+  co_await ended.wait();  // the first task has the deadline
   turn_to(Activity::training);
   co_return all_came;
 }
