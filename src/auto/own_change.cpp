@@ -60,7 +60,7 @@ void subtract(const Packed& change, double factor, std::size_t chunk, ChunkTenso
 
 // `move` is -pull * sent. Returns the share of the sent change that still lies between the base and
 // the weights.
-float share_not_undone(std::span<const float> move, float pull, const WeightPieces& weights,
+float share_not_undone(std::span<const float> move, double pull, const WeightPieces& weights,
                        Range range, std::span<const float> base) {
   const double length = norm_of(move);
   if (length == 0) return 1;
@@ -167,16 +167,21 @@ void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, std::span<
     });
   }
   // A jump cannot be told from the means beside it, so those are taken plainly.
-  const auto pull = static_cast<float>(has_jumped_ ? 1 : merges_.pull / means_);
-  const auto lead = static_cast<float>(has_jumped_ ? 0 : merges_.lead / means_);
   std::ranges::fill(room, 0.0F);
+  double pulls = 0;  // of the means that have taken work
   for (const auto& [sent, of_sent] : taken_) {
-    subtract(sent, has_jumped_ ? 1 : of_sent, chunk, chunks_[chunk].tensors, room);
+    const double pull = has_jumped_ ? 1 : of_sent;
+    subtract(sent, pull, chunk, chunks_[chunk].tensors, room);
+    pulls += pull;
   }
   // Only a peer that had weight in a mean has a pull below 1.
-  const float share = pull < 1 ? share_not_undone(room, pull, weights, range, base) : 1;
+  const auto count = static_cast<double>(taken_.size());
+  const float share =
+      pulls < count ? share_not_undone(room, pulls / count, weights, range, base) : 1;
+  const double merged = merges_.pull - (1 - share) * pulls + merges_.lead;
+  const auto beyond_means = static_cast<float>(has_jumped_ ? 0 : merged / means_ - 1);
   for (std::size_t i = 0; i < room.size(); ++i) {
-    room[i] = share * room[i] + (share * pull + lead - 1) * (anchor[i] - base[i]);
+    room[i] = share * room[i] + beyond_means * (anchor[i] - base[i]);
   }
   add_to_sketch(room, chunk, explained_);
   for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {

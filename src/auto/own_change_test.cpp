@@ -117,6 +117,19 @@ TEST_F(OwnChangeTest, ThePullsOfPeersThatGoOnCancel) {
   EXPECT_NEAR(pull_after({.sent = 6, .now = 10, .mean = 4}), -1, 0.1);
 }
 
+// Weights that stayed behind would take the whole fleet back with their next change.
+TEST_F(OwnChangeTest, APeerThatHasUndoneItsChangeStillTakesTheMeansOfItsPause) {
+  train(0.01F);
+  const PackedWork work = send();
+  for (float& weight : weights) weight = -weight;
+  change.step_ended(std::vector<float>(size, 1), work.change, {0.5, 0});
+  for (int turn = 2; turn <= 10; ++turn) {
+    change.step_ended(std::vector(size, static_cast<float>(turn)), {}, {});
+  }
+  pass(PassOrder::Kind::apply);
+  EXPECT_NEAR(weights[0], 9, 0.1);
+}
+
 TEST_F(OwnChangeTest, ARepairKeepsTheWorkAndGetsNoLead) {
   train(1);
   std::vector<float> expected = weights;
