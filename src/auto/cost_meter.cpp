@@ -34,6 +34,10 @@ void CostMeter::exchanged(Duration took, std::size_t handed_over) {
 void CostMeter::follow_group(const RoundReport& round) {
   if (round.outcome != RoundOutcome::averaged || round.grid.dimensions() > 1) return;
   if (round.members.size() >= std::exchange(members_, round.members.size())) return;
+  forget_group();
+}
+
+void CostMeter::forget_group() {
   sending_ = RecentValues(several);
   steps_ = RecentValues(several);
 }

@@ -21,6 +21,8 @@ class CostMeter {
   void exchanged(Duration took, std::size_t handed_over);
   // `computing`: the time that it took to begin and to settle a step.
   void step_ended(const StepOutcome& outcome, Duration computing);
+  // The members whose links it has measured may have left.
+  void forget_group();
 
   Costs costs() const;
   Duration local_step() const { return from_seconds(local_steps_.median()); }

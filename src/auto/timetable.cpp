@@ -184,6 +184,7 @@ void Timetable::state_arrived(std::uint64_t step, bool keeps_work, Time now) {
   }
   latest_fragment_ = fragment_at(plan_, step);
   steps_since_average_ = 0;
+  meter_.forget_group();
 }
 
 void Timetable::begin_after(std::uint64_t step) {
