@@ -8,8 +8,9 @@
 // 1. What packing leaves out of W - A stays in W. In a buffer of its own, the optimizer would not
 //    see it, would ask again for a move that is already waiting, and training would diverge.
 // 2. The owner's residual e stays apart, because it is the whole group's. It is added to the mean
-//    whatever the owner's weight. It keeps all by which rounding has shortened a mean, but only a
-//    part of the noise that rounding has added, because the optimizers correct that too.
+//    whatever the owner's weight. It keeps only a part of the rounding noise, because the
+//    optimizers correct that too. The mean is rounded without bias: a part of it that waited in e
+//    would come a period late, after the optimizers had asked for it again.
 // 3. Packing rotates each block first, so one large value does not spoil its neighbours, and it
 //    keeps zeros, so what no peer has changed stays as it is (codec/packing.hpp).
 // 4. Peers share Adam's second moments now and then (moment_sharing.hpp).
@@ -35,9 +36,9 @@
 
 namespace moshpit {
 
-// With all of it, both corrections overshoot at long periods. With none, the noise adds up wherever
+// With a half, both corrections overshoot at long periods. With none, all noise adds up wherever
 // no gradient opposes it.
-inline constexpr double noise_kept_by_owners = 0.5;
+inline constexpr double noise_kept_by_owners = 0.25;
 
 // How a mean reaches the weights. The default is for a peer that had no weight in it.
 struct Merge {

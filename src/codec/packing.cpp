@@ -90,25 +90,30 @@ double share_kept(std::span<const float> values, std::span<const float> rounded)
   return product > 0 ? product / std::accumulate(squares.begin(), squares.end(), 0.0) : 1;
 }
 
-// The error of less than a block is no noise: so few values round alike in every rotation.
-void leave_residual(const ChunkShape& shape, std::span<const float> rounded, double noise_kept,
-                    std::span<float> sum) {
-  for (const Stretch& one : stretches_of(shape)) {
-    const std::span<float> values = sum.subspan(one.first, one.size);
-    const std::span<const float> sent = rounded.subspan(one.first, one.size);
-    const double of_sent = one.size < Rotation::block ? 1 : noise_kept;
-    const auto of_values = static_cast<float>(1 - (1 - of_sent) * share_kept(values, sent));
-    for (std::size_t i = 0; i < one.size; ++i) {
-      values[i] = of_values * values[i] - static_cast<float>(of_sent) * sent[i];
-    }
-  }
-}
+// The error of less than a block is no noise: so few values round alike in every rotation. Only a
+// residual can send it, and keeps all of it.
+bool has_noise(const Stretch& stretch) { return stretch.size >= Rotation::block; }
 
 PackedChunk pack_finite_part(const ChunkShape& shape, std::span<float> values,
                              const Reduction& how) {
   if (auto packed = pack(shape.tensors, values, how.codec, how.seed)) return *std::move(packed);
   multiply(values, 1);
   return pack(shape.tensors, values, how.codec, how.seed).value();
+}
+
+// The sum, scaled up by as much as rounding will shorten it.
+std::vector<float> lengthened(const ChunkShape& shape, std::span<float> sum, const Reduction& how) {
+  const PackedChunk trial = pack_finite_part(shape, sum, how);
+  std::vector<float> result(sum.size());
+  add_packed(shape.tensors, {how.codec, trial.bytes.view(), 1}, result);
+  for (const Stretch& one : stretches_of(shape)) {
+    const std::span<const float> values = sum.subspan(one.first, one.size);
+    const std::span<float> out = std::span(result).subspan(one.first, one.size);
+    const double kept = has_noise(one) || how.residual == nullptr ? share_kept(values, out) : 1;
+    std::ranges::copy(values, out.begin());
+    multiply(out, static_cast<float>(1 / kept));
+  }
+  return result;
 }
 
 }  // namespace
@@ -207,18 +212,15 @@ PackedChunk reduce(const ChunkShape& shape, std::span<const WeightedChunk> chunk
   for (const WeightedChunk& chunk : chunks) {
     if (chunk.weight != 0) add_packed(shape.tensors, chunk, sum);
   }
-  PackedChunk result = pack_finite_part(shape, sum, how);
-  std::vector<float> rounded(sum.size());
-  add_packed(shape.tensors, {how.codec, result.bytes.view(), 1}, rounded);
-  if (how.residual != nullptr) {
-    leave_residual(shape, rounded, how.noise_kept, sum);
-    return result;
-  }
+  std::vector<float> longer = lengthened(shape, sum, how);
+  PackedChunk result = pack_finite_part(shape, longer, how);
+  if (how.residual == nullptr) return result;
+  add_packed(shape.tensors, {how.codec, result.bytes.view(), -1}, sum);
   for (const Stretch& one : stretches_of(shape)) {
-    const std::span<float> values = std::span(sum).subspan(one.first, one.size);
-    multiply(values, static_cast<float>(1 / share_kept(values, {&rounded[one.first], one.size})));
+    if (!has_noise(one)) continue;
+    multiply(std::span(sum).subspan(one.first, one.size), static_cast<float>(how.noise_kept));
   }
-  return pack_finite_part(shape, sum, how);
+  return result;
 }
 
 }  // namespace moshpit

@@ -43,14 +43,14 @@ struct Reduction {
   Codec codec = Codec::int1;
   std::uint32_t seed = 0;
   // What earlier reductions have left out of this chunk, or nothing. It is added to the sum, and
-  // replaced by what this one leaves out. Without it, the result is scaled up until it has no bias.
+  // replaced by what this one leaves out.
   std::vector<float>* residual = nullptr;
-  // Rounding shortens the sum, and adds noise. The residual keeps all of the first, and this share
-  // of the second.
+  // The residual keeps this share of the noise that rounding adds.
   double noise_kept = 1;
 };
 
-// The packed sum of weight * chunk. A sum that is not finite counts as zero.
+// The packed sum of weight * chunk, scaled so that its rounding has no bias. A sum that is not
+// finite counts as zero.
 PackedChunk reduce(const ChunkShape& shape, std::span<const WeightedChunk> chunks,
                    const Reduction& how);
 

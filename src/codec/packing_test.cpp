@@ -2,6 +2,7 @@
 
 #include <array>
 #include <gtest/gtest.h>
+#include <numeric>
 
 #include "base/norms.hpp"
 #include "test/support/on_every_target.hpp"
@@ -138,6 +139,18 @@ TEST(Reduce, AResidualWithHalfTheNoiseStillHasNoBias) {
   const double error = error_of_many_reductions(&residual, 0.5);
   EXPECT_GT(error, 0.02);
   EXPECT_LT(error, 0.05);
+}
+
+// A part that waited in the residual would come a period late, and the peers would overshoot.
+TEST(Reduce, TheFirstMeanHasItsWholeLength) {
+  const std::vector<float> values = noise(512);
+  const PackedChunk given = packed(values, Codec::int8);
+  const std::array chunks{WeightedChunk{given.codec, given.bytes.view(), 1}};
+  const ChunkShape shape{{}, values.size()};
+  std::vector<float> residual;
+  const auto mean = unpacked(reduce(shape, chunks, {Codec::int1, 1, &residual}), shape);
+  const double along = std::inner_product(mean.begin(), mean.end(), values.begin(), 0.0);
+  EXPECT_NEAR(along / norm_of(values) / norm_of(values), 1, 0.02);
 }
 
 TEST(Reduce, HasNoBiasWithoutAResidual) { EXPECT_LT(error_of_many_reductions(nullptr), 0.08); }

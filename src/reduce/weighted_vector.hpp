@@ -32,8 +32,8 @@ struct WeightedVector {
   // Instead of values and residuals. A round replaces each chunk that it averages by the mean.
   Packed packed;
   std::uint32_t rotation_seed = 0;  // of those means; all members have the same one
-  // One a chunk: what packing has left out of the means that this member made. Without any, means
-  // are packed without bias, and equal contributions give equal bytes at any member.
+  // One a chunk: what packing has left out of the means that this member made. Without any, equal
+  // contributions give equal bytes at any member.
   std::vector<std::vector<float>> owner_residuals;
   double noise_kept = 1;  // as Reduction::noise_kept
 
