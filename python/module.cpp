@@ -196,6 +196,9 @@ void check_numpy() {
 
 PYBIND11_MODULE(_moshpit, module) {
   moshpit::check_numpy();
+  // pybind11 loads NumPy's API at its first use, under guards that abort the process if that
+  // happens in a daemon thread while the interpreter ends.
+  pybind11::dtype::of<float>();
   module.attr("__version__") = MOSHPIT_VERSION;
   moshpit::add_plan(module);
   moshpit::add_peer(module);

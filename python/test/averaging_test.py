@@ -312,6 +312,27 @@ threading.Thread(target=average, daemon=True).start()
         self.assertEqual(program.communicate(timeout=PATIENCE), ("", ""))
         self.assertEqual(program.returncode, 0)
 
+    def test_a_thread_may_pass_the_first_array_as_it_ends(self):
+        """An import in that call would wait here until the interpreter ends."""
+        program = self.program("""
+import builtins, sys, time
+reached, ends = threading.Event(), threading.Event()
+class Last:
+    def __del__(self, ends=ends, sleep=time.sleep):
+        ends.set()
+        sleep(0.2)
+def slow_import(*arguments, plain=builtins.__import__):
+    if threading.current_thread().daemon:
+        reached.set()
+        ends.wait()
+    return plain(*arguments)
+sys.modules["last"], builtins.__import__ = Last(), slow_import
+threading.Thread(target=lambda: (peer.average([1]), reached.set()), daemon=True).start()
+reached.wait()
+""")
+        self.assertEqual(program.communicate(timeout=PATIENCE), ("", ""))
+        self.assertEqual(program.returncode, 0)
+
     def test_nothing_is_torn_down_under_a_peer(self):
         """As OpenSSL would be, where somebody used it before."""
         held = "ctypes.pythonapi.Py_IncRef(ctypes.py_object(peer)); process.puts(b'written')"
