@@ -52,6 +52,26 @@ TEST(AutoProgress, LateAveragesKeepTheLearningRate) {
   EXPECT_NEAR(-fleet.model(0).validation_loss(), 2000, 1.5 * period);
 }
 
+TEST(AutoProgress, AMemberThatIsStillSendingThePreviousRoundIsNotLost) {
+  for (std::uint64_t seed = 1; seed <= 25; ++seed) {
+    FleetOptions options{.speeds = {3, 0.75, 3, 1.5}, .steps = 1200, .seed = seed};
+    options.network = slow_links();
+    options.network.bulk_weight = 1e4;
+    options.model = [](Random data) {
+      return std::make_unique<ConvexModel>(ConvexProblem(), data);
+    };
+    std::size_t rounds = 0;
+    std::size_t lost = 0;
+    options.on_step = [&](std::size_t, const StepReport& report) {
+      rounds += report.rounds.size();
+      for (const RoundReport& round : report.rounds) lost += round.lost.size();
+    };
+    AutoFleet(options).run_for(20s);
+    EXPECT_GT(rounds, 20U);
+    EXPECT_EQ(lost, 0U) << "seed " << seed;
+  }
+}
+
 TEST(AutoProgress, AFragmentWithoutNewWorkHasAWeightForWhatPackingHasLeft) {
   ProbeModel model(Random(1));
   RunPlan plan = plan_for(model.trained(), TrainingMode::automatic);

@@ -1,4 +1,5 @@
 // The part of Averager that keeps the only group of a small run. match/kept_group.hpp decides.
+#include <functional>
 #include <utility>
 
 #include "average/averager.hpp"
@@ -12,7 +13,8 @@ Task<std::optional<Group>> Averager::renew_group(RoundTime time) {
   if (!keeps_group()) kept.dissolve();  // the members must hear of that
   RenewalTerms terms{static_cast<std::uint64_t>(all_reduce_.bandwidth()), content_};
   if (reviewer_) terms.note = reviewer_->note();
-  auto group = co_await matchmaking_.renew_group(time, std::move(terms));
+  std::function<Time()> latest_chunk = [this] { return all_reduce_.latest_chunk(); };
+  auto group = co_await matchmaking_.renew_group(time, std::move(terms), std::move(latest_chunk));
   if (!group && !claims_.stands_for(time)) stand(time, claims_.key());
   co_return group;
 }

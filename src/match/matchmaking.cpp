@@ -175,17 +175,20 @@ void Matchmaking::hear(const PeerId& from, const RoundLate& late) {
 
 // --- the kept group ---
 
-Task<std::optional<Group>> Matchmaking::renew_group(RoundTime time, RenewalTerms terms) {
+Task<std::optional<Group>> Matchmaking::renew_group(RoundTime time, RenewalTerms terms,
+                                                    std::function<Time()> latest_chunk) {
   std::vector<PeerId> linked;
   for (const Contact& peer : network_.connected_peers()) {
     if (!network_.is_observer(peer.id)) linked.push_back(peer.id);
   }
   const Time began = now();
   // Members that have renewed must not take this peer for silent (reduce/limits.cpp).
-  const Time deadline = began + least_patience + 2 * network_.usual_round_trip();
+  const Duration patience = least_patience + 2 * network_.usual_round_trip();
   kept_.begin(time, network_.self(), std::move(terms), std::move(linked));
   follow_kept();
-  while (kept_.is_waiting() && now() < deadline) {
+  while (kept_.is_waiting()) {
+    const Time deadline = std::max(began, latest_chunk()) + patience;
+    if (now() >= deadline) break;
     changed_.reset();
     co_await changed_.wait_until(deadline);
   }

@@ -39,7 +39,9 @@ class Matchmaking final : public Service {
   Task<std::optional<Group>> find_group(Search search);
 
   // Tries to renew the kept group. If that gives nothing, call find_group() for the same time.
-  Task<std::optional<Group>> renew_group(RoundTime time, RenewalTerms terms);
+  // Terms queue behind the previous round's chunks, so their deadline counts from the latest one.
+  Task<std::optional<Group>> renew_group(RoundTime time, RenewalTerms terms,
+                                         std::function<Time()> latest_chunk);
   // Until another member of the kept group has begun this step, however long that takes.
   Task<> await_member_in(std::uint64_t step);
   KeptGroup& kept() { return kept_; }

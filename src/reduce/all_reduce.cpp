@@ -266,7 +266,10 @@ void AllReduce::hear(const PeerId& from, Bytes message) {
   const auto round = round_of(message);
   if (!round && !running_.empty()) return running_.begin()->second->hear(from, std::move(message));
   if (!round) return;
-  if (Round* running = running_round(*round)) return running->hear(from, std::move(message));
+  if (Round* running = running_round(*round)) {
+    if (overlaps_ && decode_chunk(message)) chunk_came(from);
+    return running->hear(from, std::move(message));
+  }
   if (Round* finished = finished_round(*round)) {
     finished->hear(from, std::move(message));
     return let_go_of_confirmed();
@@ -275,6 +278,12 @@ void AllReduce::hear(const PeerId& from, Bytes message) {
   if (is_over) return decline(from, message);
   early_.keep(from, *round, std::move(message), network_.loop().now());
   early_came_.set();
+}
+
+// What the sender says of the next round may be queued behind its chunks of this one.
+void AllReduce::chunk_came(const PeerId& from) {
+  latest_chunk_ = network_.loop().now();
+  for (const auto& [id, round] : running_) round->still_sending(from);
 }
 
 // Who takes stock of a round that this peer has let go of is not to wait for its answer.

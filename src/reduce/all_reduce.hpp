@@ -46,6 +46,8 @@ class AllReduce final : public Service {
 
   // Members may then be in one round while they begin the next.
   void expect_overlap() { overlaps_ = true; }
+  // When a running round last received a chunk, if rounds may overlap.
+  Time latest_chunk() const { return latest_chunk_; }
 
   // The limits for a group and a vector of this size: from measured round trips and rates.
   RoundLimits limits(const Group& group, std::size_t elements) const;
@@ -87,12 +89,14 @@ class AllReduce final : public Service {
   void let_go_of_confirmed();
   Round* running_round(const RoundId& id) const;
   Round* finished_round(const RoundId& id) const;
+  void chunk_came(const PeerId& from);
   void decline(const PeerId& to, ByteView message);
 
   Network& network_;
   double weight_limit_;
   Codec codec_;
   bool overlaps_ = false;
+  Time latest_chunk_{};
   Goodput goodput_;
   MeasuredBandwidth bandwidth_;
   EarlyFrames early_;
