@@ -84,14 +84,14 @@ void LocalWeights::pass_by_copy(std::span<OwnChange> changes, const Orders& orde
   if (has_changed) model_.store(values);
 }
 
-// Applying only adds to the weights, so it needs neither a read nor a wait.
+// This needs neither a read nor a wait, but cannot see what the peer has undone (update_rule.hpp).
 void LocalWeights::apply_on_device(OwnChange& change, std::uint32_t fragment,
                                    const DeviceCallbacks& device) {
   if (model_.has_failed()) return;
   const std::span<float> values = part(fragment, fragment);
   const float kept = change.is_discarded() ? 0 : 1;
   std::ranges::fill(values, 0.0F);
-  if (pass_over(change, {model_.parameters}, {})) device.blend(values, kept);
+  if (pass_over(change, {model_.parameters}, {.is_over_zeros = true})) device.blend(values, kept);
 }
 
 }  // namespace moshpit

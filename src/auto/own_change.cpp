@@ -147,7 +147,7 @@ bool OwnChange::pass(const WeightPieces& weights, const PassOrder& order) {
   PackedWork work{.change = {range_.size(), {}}, .is_partial = !under_way_.empty()};
   for (std::size_t chunk = 0; chunk < chunks_.size(); ++chunk) {
     const std::span<float> values = std::span(room).first(chunks_[chunk].elements);
-    if (changes_weights) apply(chunk, weights, values);
+    if (changes_weights) apply(chunk, weights, order, values);
     if (order.kind == PassOrder::Kind::apply) continue;
     read_change(chunk, weights, values);
     pack_chunk(chunk, values, order, work);
@@ -156,7 +156,8 @@ bool OwnChange::pass(const WeightPieces& weights, const PassOrder& order) {
   return changes_weights;
 }
 
-void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, std::span<float> room) {
+void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, const PassOrder& order,
+                      std::span<float> room) {
   const std::size_t first = chunks_[chunk].tensors.first;
   const Range range{range_.begin + first, range_.begin + first + room.size()};
   const std::span<const float> anchor = std::span<const float>(anchor_).subspan(first, room.size());
@@ -176,8 +177,8 @@ void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, std::span<
   }
   // Only a peer that had weight in a mean has a pull below 1.
   const auto count = static_cast<double>(taken_.size());
-  const float share =
-      pulls < count ? share_not_undone(room, pulls / count, weights, range, base) : 1;
+  const bool may_shrink = pulls < count && !order.is_over_zeros;
+  const float share = may_shrink ? share_not_undone(room, pulls / count, weights, range, base) : 1;
   const double merged = merges_.pull - (1 - share) * pulls + merges_.lead;
   const auto beyond_means = static_cast<float>(has_jumped_ ? 0 : merged / means_ - 1);
   for (std::size_t i = 0; i < room.size(); ++i) {

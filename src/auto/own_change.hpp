@@ -39,6 +39,7 @@ struct PassOrder {
   Codec codec = Codec::int1;
   std::uint32_t seed = 0;
   bool copies_weights = false;
+  bool is_over_zeros = false;  // in place of the weights, to learn what to add to them
 };
 
 class OwnChange {
@@ -90,7 +91,8 @@ class OwnChange {
   };
 
   void move_anchor(Values anchor);
-  void apply(std::size_t chunk, const WeightPieces& weights, std::span<float> room);
+  void apply(std::size_t chunk, const WeightPieces& weights, const PassOrder& order,
+             std::span<float> room);
   void read_change(std::size_t chunk, const WeightPieces& weights, std::span<float> change) const;
   void pack_chunk(std::size_t chunk, std::span<float> change, const PassOrder& order,
                   PackedWork& work) const;

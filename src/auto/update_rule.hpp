@@ -21,6 +21,7 @@
 //    It would bring back a spike that is over. Otherwise all peers have the same pull, so that
 //    their rounding errors cancel. It is below 1, because all of the way at once could feed the
 //    oscillations of an optimizer's momentum. The rest stays in W - A for the next turn.
+//    A device that takes a mean without being read gets the whole pull.
 // 7. The last average is exact, so the ones just before it would only add errors that training has
 //    no time to correct. They take no work, and the owners drop their residuals, for which
 //    training has made up by then.
