@@ -6,6 +6,7 @@
 
 #include "base/assert.hpp"
 #include "base/random.hpp"
+#include "base/wide_vectors.hpp"
 
 namespace moshpit {
 namespace {
@@ -15,13 +16,16 @@ constexpr std::size_t lanes = Sketch().size();
 // Term i goes into lane i % 8. The lanes are independent, so the compiler can vectorise the loop.
 template <class Term>
 Sketch sums_by_lane(std::size_t size, Term term) {
-  Sketch sums{};
   const std::size_t whole = size - size % lanes;
-  for (std::size_t i = 0; i < whole; i += lanes) {
-    for (std::size_t lane = 0; lane < lanes; ++lane) sums[lane] += term(i + lane);
-  }
-  for (std::size_t i = whole; i < size; ++i) sums[i - whole] += term(i);
-  return sums;
+  Sketch total = with_wide_vectors([=] {
+    Sketch sums{};
+    for (std::size_t i = 0; i < whole; i += lanes) {
+      for (std::size_t lane = 0; lane < lanes; ++lane) sums[lane] += term(i + lane);
+    }
+    return sums;
+  });
+  for (std::size_t i = whole; i < size; ++i) total[i - whole] += term(i);
+  return total;
 }
 
 template <class Element>

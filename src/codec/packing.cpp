@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <numeric>
 #include <utility>
 
 #include "base/assert.hpp"
 #include "base/chunk_layout.hpp"
 #include "base/codec_traits.hpp"
+#include "base/wide_vectors.hpp"
 #include "codec/rotation.hpp"
 
 namespace moshpit {
@@ -28,7 +28,7 @@ struct Stretch {
   std::size_t padded() const { return Rotation::padded(size); }
   std::size_t blocks() const { return (size + Rotation::block - 1) / Rotation::block; }
 };
-using StretchValues = std::array<float, Stretch::longest>;
+struct alignas(sizeof(EightFloats)) StretchValues : std::array<float, Stretch::longest> {};
 
 std::vector<Stretch> stretches_of(const ChunkShape& shape) {
   const auto& [starts, offset] = shape.tensors;
@@ -51,8 +51,11 @@ std::size_t size_without_masks(std::span<const Stretch> stretches, Codec codec) 
 
 // A block of nothing but zeros needs no mask, because its rotation is zero too.
 void append_mask(std::span<const float> block, std::size_t index, Bytes& out) {
-  std::uint32_t zeros = 0;
-  for (const float value : block) zeros += value == 0 ? 1 : 0;
+  const std::uint32_t zeros = with_wide_vectors([=] {
+    std::uint32_t count = 0;
+    for (const float value : block) count += value == 0 ? 1 : 0;
+    return count;
+  });
   if (zeros == 0 || zeros == block.size()) return;
   append_little_endian(out, static_cast<std::uint16_t>(index));
   std::array<std::byte, mask_bytes> mask{};
@@ -77,17 +80,20 @@ void apply_masks(const Stretch& stretch, ByteView& masks, StretchValues& values)
 
 // The share of the values' length that their rounding has along them; 1 if that makes no sense.
 double share_kept(std::span<const float> values, std::span<const float> rounded) {
-  constexpr std::size_t lanes = 4;  // which the compiler can vectorise
-  std::array<double, lanes> products{};
-  std::array<double, lanes> squares{};
-  for (std::size_t first = 0; first + lanes <= values.size(); first += lanes) {
-    for (std::size_t i = 0; i < lanes; ++i) {
-      products[i] += double{values[first + i]} * rounded[first + i];
-      squares[i] += double{values[first + i]} * values[first + i];
+  return with_wide_vectors([=] {
+    FourDoubles products{};
+    FourDoubles squares{};
+    for (std::size_t first = 0; first + 4 <= values.size(); first += 4) {
+      FourDoubles exact;
+      FourDoubles near;
+      load_into(exact, &values[first]);
+      load_into(near, &rounded[first]);
+      products += exact * near;
+      squares += exact * exact;
     }
-  }
-  const double product = std::accumulate(products.begin(), products.end(), 0.0);
-  return product > 0 ? product / std::accumulate(squares.begin(), squares.end(), 0.0) : 1;
+    const double product = products[0] + products[1] + products[2] + products[3];
+    return product > 0 ? product / (squares[0] + squares[1] + squares[2] + squares[3]) : 1;
+  });
 }
 
 // The error of less than a block is no noise: so few values round alike in every rotation. Only a
@@ -144,7 +150,7 @@ std::optional<PackedChunk> pack(ChunkTensors tensors, std::span<const float> val
       append_mask(own.subspan(i, std::min(Rotation::block, one.size - i)),
                   one.first_block + i / Rotation::block, bytes);
     }
-    const std::span<float> rotated = std::span(room).first(one.padded());
+    const std::span<float> rotated = std::span<float>(room).first(one.padded());
     std::fill(std::ranges::copy(own, rotated.begin()).out, rotated.end(), 0.0F);
     rotation.forward(rotated);
     const std::size_t size = encoded_size(codec, rotated.size());
@@ -193,14 +199,16 @@ void add_packed(ChunkTensors tensors, const WeightedChunk& chunk, std::span<floa
   std::size_t at = seed_size;
   StretchValues room{};
   for (const Stretch& one : stretches) {
-    const std::span<float> rotated = std::span(room).first(one.padded());
+    const std::span<float> rotated = std::span<float>(room).first(one.padded());
     const std::size_t size = encoded_size(chunk.codec, rotated.size());
     decode(chunk.codec, chunk.encoded.subspan(at, size), rotated.size(), 0, rotated);
     at += size;
     rotation.inverse(rotated);
     apply_masks(one, masks, room);
     const std::span<float> own = values.subspan(one.first, one.size);
-    for (std::size_t i = 0; i < own.size(); ++i) own[i] += factor * room[i];
+    with_wide_vectors([=] {
+      for (std::size_t i = 0; i < own.size(); ++i) own[i] += factor * rotated[i];
+    });
   }
 }
 

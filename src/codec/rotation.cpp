@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
-#include <limits>
 
 #include "base/random.hpp"
 #include "codec/targets.hpp"
@@ -24,13 +23,22 @@ using Octet = float __attribute__((vector_size(32)));
 using OctetBits = std::int32_t __attribute__((vector_size(32)));
 constexpr std::size_t octet = 8;
 
+// A product with 1 or -1 is exact, so fusing it with the sum changes no bit.
+HWY_INLINE void flip_and_add(Octet& row, const Octet& signs, const Octet& more) {
+#if HWY_ARCH_X86 && HWY_TARGET <= HWY_AVX2
+  row = hwy::HWY_NAMESPACE::MulAdd(hwy::HWY_NAMESPACE::Vec256<float>{row}, {signs}, {more}).raw;
+#else
+  row = more + row * signs;
+#endif
+}
+
 HWY_INLINE void transform_within(Octet& row) {
   const Octet ones{1, -1, 1, -1, 1, -1, 1, -1};
   const Octet twos{1, 1, -1, -1, 1, 1, -1, -1};
   const Octet fours{1, 1, 1, 1, -1, -1, -1, -1};
-  row = __builtin_shufflevector(row, row, 1, 0, 3, 2, 5, 4, 7, 6) + row * ones;
-  row = __builtin_shufflevector(row, row, 2, 3, 0, 1, 6, 7, 4, 5) + row * twos;
-  row = __builtin_shufflevector(row, row, 4, 5, 6, 7, 0, 1, 2, 3) + row * fours;
+  flip_and_add(row, ones, __builtin_shufflevector(row, row, 1, 0, 3, 2, 5, 4, 7, 6));
+  flip_and_add(row, twos, __builtin_shufflevector(row, row, 2, 3, 0, 1, 6, 7, 4, 5));
+  flip_and_add(row, fours, __builtin_shufflevector(row, row, 4, 5, 6, 7, 0, 1, 2, 3));
 }
 
 template <std::size_t count>
@@ -50,7 +58,7 @@ HWY_INLINE void transform_across(Octet* rows) {
 
 template <std::size_t count, bool is_forward>
 HWY_INLINE void rotate_block(float* values, const float* signs) {
-  constexpr float largest = std::numeric_limits<float>::max();
+  constexpr std::int32_t exponent = 0x7f800000;
   Octet rows[count];  // NOLINT(*-avoid-c-arrays): std::array would drop the vector attribute
   Octet factors;
 #pragma GCC unroll 16
@@ -64,7 +72,7 @@ HWY_INLINE void rotate_block(float* values, const float* signs) {
 #pragma GCC unroll 16
   for (std::size_t i = 0; i < count; ++i) {
     std::memcpy(&factors, signs + i * octet, sizeof(Octet));
-    const OctetBits is_finite = (rows[i] <= largest) & (rows[i] >= -largest);
+    const OctetBits is_finite = (reinterpret_cast<OctetBits>(rows[i]) & exponent) != exponent;
     if (!is_forward) rows[i] = is_finite ? rows[i] * factors : Octet{};
     std::memcpy(values + i * octet, &rows[i], sizeof(Octet));
   }
@@ -99,7 +107,8 @@ Rotation::Rotation(std::uint32_t seed) {
   Random random(seed);
   for (std::size_t first = 0; first < block; first += word) {
     const std::uint64_t bits = random.next();
-    for (std::size_t i = 0; i < word; ++i) signs_[first + i] = (bits >> i & 1U) != 0 ? -1 : 1;
+    for (std::size_t i = 0; i < word; ++i)
+      signs_[first + i] = 1 - 2 * static_cast<float>(bits >> i & 1U);
   }
 }
 

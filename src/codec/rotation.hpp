@@ -26,7 +26,7 @@ class Rotation {
   void inverse(std::span<float> values) const;
 
  private:
-  std::array<float, block> signs_{};
+  alignas(32) std::array<float, block> signs_{};
 };
 
 }  // namespace moshpit
