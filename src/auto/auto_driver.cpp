@@ -40,7 +40,10 @@ std::optional<StepReport> AutoDriver::take_oldest_report() {
 
 AutoDriver::Wait AutoDriver::advance() {
   while (true) {
-    while (auto outcome = host_.take_outcome()) settle_step(*std::move(outcome));
+    while (auto outcome = host_.take_outcome()) {
+      settle_step(*std::move(outcome));
+      ++steps_ended_;
+    }
     if (!is_running_) return {};
     const RunSeen run = host_.run();
     if (training_.is_over(run)) return wait_to_close(run.now);
@@ -66,7 +69,6 @@ void AutoDriver::begin_step(const RunSeen& run) {
 }
 
 void AutoDriver::settle_step(Result<StepOutcome> outcome) {
-  ++steps_ended_;
   if (!outcome) {
     if (host_.leave()) {
       training_.mishaps().warnings.add(
@@ -79,6 +81,7 @@ void AutoDriver::settle_step(Result<StepOutcome> outcome) {
   StepReport report = outcome->report;
   const Duration computing = beginning_ + settling_;
   settling_ = host_.measure(AutoHost::Side::averaging, [&] {
+    host_.beside_training([&] { training_.prepare_end_of_turn(*outcome); });
     training_.end_turn(*std::move(outcome), computing);
     const bool was_loaded = training_.take_up_arrival(host_.run().now);
     if (was_loaded || report.step > 0) host_.state_changed(report, was_loaded);

@@ -29,6 +29,8 @@ class AutoHost {
   virtual RunSeen run() = 0;
   // Does the work, and returns the time that it has cost that side.
   virtual Duration measure(Side side, const std::function<void()>& work) = 0;
+  // Does work of the averaging side, and may let the training side run meanwhile.
+  virtual void beside_training(const std::function<void()>& work) { work(); }
   // AutoDriver::advance() has something to do.
   virtual void wake_averaging_side() = 0;
 

@@ -136,6 +136,13 @@ StepRequest AutoTraining::begin(const Run& run) {
       {step, run.newest_step >= next, samples, tempo, since, timetable_.saves_work()});
 }
 
+void AutoTraining::prepare_end_of_turn(const StepOutcome& outcome) {
+  if (outcome.report.rounds.empty() || replaced_nothing(outcome)) return;
+  const Review& review = *outcome.review;
+  if (review.mean.empty() || !review.state.empty()) return;
+  replica_.prepare_mean(fragment_at(plan_, outcome.report.step), review.mean);
+}
+
 void AutoTraining::end_turn(StepOutcome outcome, Duration computing) {
   bool is_level = false;
   if (const auto& review = outcome.review) {

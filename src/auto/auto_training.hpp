@@ -59,6 +59,9 @@ class AutoTraining {
   // When the next step is to begin. Nothing if only a batch or another peer can make it due.
   std::optional<Time> due_at(const Run& run) const;
   StepRequest begin(const Run& run);
+  // The part of end_turn() that passes over a fragment. It is optional, and the only call that may
+  // run beside those of the training side.
+  void prepare_end_of_turn(const StepOutcome& outcome);
   // Of the oldest step from begin(). `computing`: as for CostMeter::step_ended().
   void end_turn(StepOutcome outcome, Duration computing);
   // Loads the state that a step has brought instead of rounds, once no other one is under way.

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <gtest/gtest.h>
 #include <memory>
+#include <numeric>
 #include <utility>
 #include <vector>
 
@@ -138,6 +139,21 @@ TEST(AutoTraining, AFragmentThatHardlyMovesAddsNoStepsToTheNormOfAnother) {
   const Magnitude update = update_after(30);
   EXPECT_NEAR(update.norm, 2, 0.01);
   EXPECT_NEAR(update.scale, 2, 0.01);
+}
+
+TEST_F(TrainingWithAPartner, APreparedMeanCountsOnceAndOnlyWhenItsTurnEnds) {
+  const auto anchor = [this] {
+    const Values values = training.state_to_offer().front();
+    return std::reduce(values.begin(), values.end()) / static_cast<float>(values.size());
+  };
+  training.start();
+  training.add_batch(samples, {});
+  training.hand_over_last_work({});  // in int8
+  StepOutcome outcome = outcome_of(training.begin({}), true);
+  training.prepare_end_of_turn(outcome);
+  EXPECT_EQ(anchor(), 0);
+  training.end_turn(std::move(outcome), {});
+  EXPECT_NEAR(anchor(), 1, 0.01);
 }
 
 }  // namespace

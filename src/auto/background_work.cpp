@@ -1,6 +1,7 @@
 // The work of a Trainer in auto mode. A thread runs the averaging side of AutoDriver, and the
 // Trainer's caller the training side. One mutex guards both. Nobody holds it while waiting for a
-// step, or inside a callback of the model, which may wait for a GPU or ask for the progress.
+// step, while adding a mean to an anchor, or inside a callback of the model, which may wait for a
+// GPU or ask for the progress.
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
@@ -89,6 +90,10 @@ class BackgroundWork final : public TrainerWork, private AutoHost {
 
   RunSeen run() override { return link_->run(); }
   Duration measure(Side side, const std::function<void()>& work) override;
+  void beside_training(const std::function<void()>& work) override {
+    const Released released(mutex_);
+    work();
+  }
   void wake_averaging_side() override { peer().step_bell().ring(); }
   void begin_step(StepRequest request) override {
     steps_.push_back(peer().average(std::move(request)));

@@ -40,7 +40,7 @@ void Replica::keep(Part& part, Values anchor, const Sketch& sketch) {
   part.sketch = sketch;
 }
 
-void Replica::add_mean(std::uint32_t fragment, const Packed& mean) {
+void Replica::prepare_mean(std::uint32_t fragment, const Packed& mean) {
   const Values& old = anchor(fragment);
   Sketcher sketcher(old.size());
   const auto write = [&](std::span<float> out) {
@@ -58,7 +58,14 @@ void Replica::add_mean(std::uint32_t fragment, const Packed& mean) {
     }
   };
   Values moved = Values::written(old.size(), take_spare(old.size()), write);
-  keep(parts_[fragment], std::move(moved), sketcher.sketch());
+  prepared_ = {old, &mean, std::move(moved), sketcher.sketch()};
+}
+
+void Replica::add_mean(std::uint32_t fragment, const Packed& mean) {
+  const bool fits = prepared_.mean == &mean && prepared_.from.data() == anchor(fragment).data();
+  if (!fits) prepare_mean(fragment, mean);
+  Prepared next = std::exchange(prepared_, {});
+  keep(parts_[fragment], std::move(next.anchor), next.sketch);
 }
 
 void Replica::advance_to(std::uint32_t fragment, Values anchor) {
@@ -95,6 +102,7 @@ bool Replica::note_movement(std::uint32_t fragment) {
 }
 
 void Replica::step_ended(std::uint64_t step, bool is_common) {
+  prepared_ = {};
   for (std::uint32_t i = 0; i < parts_.size(); ++i) {
     parts_[i].steps_lacking +=
         turns_of(plan_, i, std::max(step - 1, steps_begun_)) - turns_of(plan_, i, steps_begun_);

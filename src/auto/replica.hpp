@@ -27,6 +27,9 @@ class Replica {
 
   // Empty chunks of the mean change nothing.
   void add_mean(std::uint32_t fragment, const Packed& mean);
+  // Does the work of an add_mean() that may follow before step_ended(). Another thread may call the
+  // const functions meanwhile.
+  void prepare_mean(std::uint32_t fragment, const Packed& mean);
   // A lone peer's weights. To the lineage that is a movement, as a mean is.
   void advance_to(std::uint32_t fragment, Values anchor);
   // The anchor of other peers.
@@ -61,6 +64,12 @@ class Replica {
     std::uint64_t steps_lacking = 0;  // that others made without this peer, less its lone ones
     bool is_final = false;
   };
+  struct Prepared {
+    Values from;
+    const Packed* mean = nullptr;
+    Values anchor;
+    Sketch sketch{};
+  };
 
   Values take_spare(std::size_t size);
   void keep(Part& part, Values anchor, const Sketch& sketch);
@@ -69,6 +78,7 @@ class Replica {
   const FragmentShapes& shapes_;
   std::vector<Part> parts_;
   std::deque<Values> spares_;  // the latest former anchors, whose memory serves again
+  Prepared prepared_;
   std::uint64_t steps_begun_;
 };
 
