@@ -59,7 +59,7 @@ class PythonModel {
       };
     }
     if (py::hasattr(model_, "_locate_parameters")) {
-      trained.parameters_in_place = [this] { return locate_parameters(); };
+      trained.tensors_in_place = [this] { return locate_parameters(); };
     }
     if (is_on_device_) trained.device = device_callbacks();
     if (moments_.size() > 0) {
@@ -105,21 +105,28 @@ class PythonModel {
     return {parts_[part].mutable_data(), static_cast<std::size_t>(parts_[part].size())};
   }
 
-  // The model answers with the address and the length of each tensor, as bytes.
-  std::vector<std::span<float>> locate_parameters() {
+  // The model answers with bytes: for each tensor a Located, and then its dimensions.
+  std::vector<TensorView> locate_parameters() {
     struct Located {
-      float* values;
-      std::size_t size;
+      void* data;
+      std::size_t type;
+      std::size_t dimensions;
     };
     text_.clear();
     call("_locate_parameters");
-    std::vector<std::span<float>> pieces;
-    for (std::size_t at = 0; at + sizeof(Located) <= text_.size(); at += sizeof(Located)) {
+    std::string_view rest = text_;
+    const auto take = [&rest](auto& item) {
+      rest.remove_prefix(rest.copy(reinterpret_cast<char*>(&item), sizeof(item)));
+    };
+    std::vector<TensorView> tensors;
+    while (!rest.empty()) {
       Located one{};
-      std::memcpy(&one, &text_[at], sizeof(one));
-      pieces.emplace_back(one.values, one.size);
+      take(one);
+      std::vector<TensorView::Dimension> dimensions(one.dimensions);
+      std::ranges::for_each(dimensions, take);
+      tensors.push_back({one.data, static_cast<Codec>(one.type), std::move(dimensions)});
     }
-    return pieces;
+    return tensors;
   }
 
   DeviceCallbacks device_callbacks() {

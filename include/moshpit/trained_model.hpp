@@ -3,6 +3,7 @@
 // One thread: the caller's training thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -43,6 +44,17 @@ struct SecondMoments {
   std::span<float> summary;     // in the same order at all peers; at most twice the parameters
   std::function<void()> read;   // sets it
   std::function<void()> write;  // moves the optimizer's moments towards it
+};
+
+// A tensor in main memory. In TrainedModel::parameters, its last dimension varies fastest.
+struct TensorView {
+  struct Dimension {
+    std::size_t size = 1;
+    std::size_t stride = 1;  // in elements
+  };
+  void* data = nullptr;
+  Codec type = Codec::fp32;  // or fp16 or bf16
+  std::vector<Dimension> dimensions;
 };
 
 // The spans stay valid and keep their lengths as long as the model is trained; all peers of a run
@@ -109,6 +121,8 @@ struct TrainedModel {
   // fetches_ranges.
   std::optional<DeviceCallbacks> device = {};
   std::optional<SecondMoments> second_moments = {};
+  // Replaces parameters_in_place, for tensors that may also have 16 bits or strides. Optional.
+  std::function<std::vector<TensorView>()> tensors_in_place = {};
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local

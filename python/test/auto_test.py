@@ -8,9 +8,11 @@ import time
 import unittest
 import warnings
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import moshpit
 import torch
+from moshpit._state.parts import Parts
 from optimizer_runs import BATCH, OptimizerRuns, batch_of, loss_of, small_model, step, weights
 
 
@@ -18,9 +20,9 @@ def adam(model):
     return torch.optim.AdamW(model.parameters(), lr=0.01)
 
 
-def by_default(model, steps, **options):
+def by_default(model, steps, inner=adam, **options):
     options.setdefault("listen", "127.0.0.1:0")
-    return moshpit.Optimizer(model, adam(model), steps=steps, batch_size=BATCH, **options)
+    return moshpit.Optimizer(model, inner(model), steps=steps, batch_size=BATCH, **options)
 
 
 def plain_weights(steps):
@@ -84,6 +86,26 @@ class AutoTest(OptimizerRuns):
             self.assert_close(weights(models[0]), weights(models[1]), 0)
             self.assert_close(models[0][0].running_mean, models[1][0].running_mean, 0)
             self.assertLess(max(loss(models[0], index, 0).item() for index in (0, 1)), 0.05)
+
+    def test_cpu_weights_of_any_precision_and_layout_are_averaged_in_place(self):
+        target = torch.linspace(-0.2, 0.2, 144, device="cpu").view(4, 4, 3, 3)
+
+        def model_in(layout):
+            zeros = torch.zeros_like(target, memory_format=layout)
+            return torch.nn.ParameterList([zeros, zeros.bfloat16(), zeros.half()])
+
+        def loss(model, *_):
+            return sum((one - target).abs().sum() for one in model)
+
+        models = [model_in(torch.channels_last), model_in(torch.contiguous_format)]
+        with mock.patch.object(Parts, "write_parameters") as copy_back:
+            self.train_together(models, loss, 200,
+                                inner=lambda model: torch.optim.SGD(model.parameters(), 0.005))
+        copy_back.assert_not_called()
+        self.assertFalse(models[0][1].is_contiguous())
+        for one, other in zip(*models):
+            self.assertTrue(torch.equal(one, other))
+            self.assertLess((one - target).abs().mean().item(), 0.02)
 
     def test_peers_whose_data_use_other_experts_are_no_outliers(self):
         def loss(model, index, done):

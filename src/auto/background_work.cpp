@@ -124,6 +124,7 @@ BackgroundWork::BackgroundWork(Peer& member, TrainedModel model)
   release_during(model.optimizer_step);
   release_during(model.gradients_are_finite);
   release_during(model.parameters_in_place);
+  release_during(model.tensors_in_place);
   release_during(model.fetch, &fetching_);
   release_during(model.store, &storing_);
   if (auto& moments = model.second_moments) {

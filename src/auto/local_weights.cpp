@@ -18,6 +18,13 @@ std::span<float> LocalWeights::part(std::uint32_t first, std::uint32_t last) con
   return model_.parameters.subspan(begin, shapes_.range(last).end - begin);
 }
 
+// Empty if the model is to be fetched and stored.
+WeightMemory LocalWeights::in_place() const {
+  if (model_.tensors_in_place) return WeightMemory(model_.tensors_in_place());
+  if (model_.parameters_in_place) return WeightMemory::of_floats(model_.parameters_in_place());
+  return WeightMemory::of_floats({});
+}
+
 std::vector<Values> LocalWeights::read() const {
   std::vector<Values> copies;
   for (std::uint32_t i = 0; i < shapes_.count(); ++i) {
@@ -44,16 +51,16 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
     if (orders[i]) wanted.push_back(i);
   }
   if (wanted.empty()) return 0;
-  const auto pieces = model_.parameters_in_place ? model_.parameters_in_place() : WeightPieces();
+  const WeightMemory memory = in_place();
   const bool is_small = model_.parameters.size() <= copied_at_once;
-  if (pieces.empty() && !model_.device && (is_small || !model_.fetches_ranges)) {
+  if (memory.empty() && !model_.device && (is_small || !model_.fetches_ranges)) {
     pass_by_copy(changes, orders, wanted.front(), wanted.back());
     return std::exchange(passed_, 0);
   }
   for (const std::uint32_t i : wanted) {
     const PassOrder order = orders[i].value_or(PassOrder());
-    if (!pieces.empty()) {
-      pass_over(changes[i], pieces, order);
+    if (!memory.empty()) {
+      pass_over(changes[i], memory, order);
     } else if (model_.device && order.kind == PassOrder::Kind::apply) {
       apply_on_device(changes[i], i, *model_.device);
     } else {
@@ -63,9 +70,9 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
   return std::exchange(passed_, 0);
 }
 
-bool LocalWeights::pass_over(OwnChange& change, const WeightPieces& pieces,
+bool LocalWeights::pass_over(OwnChange& change, const WeightMemory& memory,
                              const PassOrder& order) {
-  const bool has_changed = change.pass(pieces, order);
+  const bool has_changed = change.pass(memory, order);
   if (has_changed) passed_ += change.base().size();
   if (order.kind != PassOrder::Kind::apply) passed_ += change.base().size();
   return has_changed;
@@ -79,7 +86,7 @@ void LocalWeights::pass_by_copy(std::span<OwnChange> changes, const Orders& orde
   bool has_changed = false;
   for (std::uint32_t i = first; i <= last; ++i) {
     const std::optional<PassOrder>& order = orders[i];
-    if (order) has_changed = pass_over(changes[i], {model_.parameters}, *order) || has_changed;
+    if (order) has_changed = pass_over(changes[i], copy_, *order) || has_changed;
   }
   if (has_changed) model_.store(values);
 }
@@ -91,7 +98,7 @@ void LocalWeights::apply_on_device(OwnChange& change, std::uint32_t fragment,
   const std::span<float> values = part(fragment, fragment);
   const float kept = change.is_discarded() ? 0 : 1;
   std::ranges::fill(values, 0.0F);
-  if (pass_over(change, {model_.parameters}, {.is_over_zeros = true})) device.blend(values, kept);
+  if (pass_over(change, copy_, {.is_over_zeros = true})) device.blend(values, kept);
 }
 
 }  // namespace moshpit

@@ -33,13 +33,15 @@ class LocalWeights {
 
  private:
   std::span<float> part(std::uint32_t first, std::uint32_t last) const;
-  bool pass_over(OwnChange& change, const WeightPieces& pieces, const PassOrder& order);
+  WeightMemory in_place() const;
+  bool pass_over(OwnChange& change, const WeightMemory& memory, const PassOrder& order);
   void pass_by_copy(std::span<OwnChange> changes, const Orders& orders, std::uint32_t first,
                     std::uint32_t last);
   void apply_on_device(OwnChange& change, std::uint32_t fragment, const DeviceCallbacks& device);
 
   const FragmentShapes& shapes_;
   const TrainedModel& model_;
+  WeightMemory copy_ = WeightMemory::of_floats({model_.parameters});
   std::size_t passed_ = 0;
 };
 

@@ -1,29 +1,39 @@
 #include "auto/own_change.hpp"
 
 #include <array>
+#include <bit>
 #include <cmath>
 #include <functional>
 #include <numeric>
 #include <utility>
 
 #include "base/norms.hpp"
-#include "base/random.hpp"
+#include "base/wide_vectors.hpp"
 
 namespace moshpit {
 namespace {
 
-// Calls function(values, offset) for what the pieces have of the range. Offsets count from its
-// beginning.
-template <class Function>
-void for_each_piece(const WeightPieces& pieces, Range range, Function function) {
-  std::size_t offset = 0;
-  for (const std::span<float> piece : pieces) {
-    const Range both{std::max(range.begin, offset), std::min(range.end, offset + piece.size())};
-    if (both.begin < both.end) {
-      function(piece.subspan(both.begin - offset, both.size()), both.begin - range.begin);
+constexpr std::array sign_of_bit{1.0F, -1.0F};  // a branch on a random bit is slow
+
+// Each bit of `signs` is that of one whole row.
+ChangeSketch signed_sum_of_rows(std::span<const float> values, std::uint64_t signs) {
+  constexpr std::size_t lanes = ChangeSketch().size();
+  const std::size_t rows = values.size() / lanes;
+  ChangeSketch total = with_wide_vectors([=] {
+    std::array<EightFloats, lanes / 8> sums{};
+    for (std::size_t row = 0; row < rows; ++row) {
+      const float sign = sign_of_bit[signs >> row & 1U];
+#pragma GCC unroll 4
+      for (std::size_t i = 0; i < lanes / 8; ++i) {
+        EightFloats some;
+        load_into(some, &values[row * lanes + 8 * i]);
+        sums[i] += sign * some;
+      }
     }
-    offset += piece.size();
-  }
+    return std::bit_cast<ChangeSketch>(sums);
+  });
+  for (std::size_t i = rows * lanes; i < values.size(); ++i) total[i % lanes] += values[i];
+  return total;
 }
 
 // A count sketch: each value goes into one lane, with a pseudo-random sign for each row of lanes.
@@ -35,18 +45,11 @@ void add_to_sketch(std::span<const float> values, std::size_t chunk, ChangeSketc
   for (std::size_t first = 0; first < values.size(); first += lanes * rows_of_a_draw) {
     const auto part =
         values.subspan(first, std::min(lanes * rows_of_a_draw, values.size() - first));
-    std::uint64_t bits = random.next();
-    ChangeSketch sums{};
-    std::size_t at = 0;
-    for (; at + lanes <= part.size(); at += lanes, bits >>= 1U) {
-      const float sign = 1 - 2 * static_cast<float>(bits & 1U);
-      for (std::size_t lane = 0; lane < lanes; ++lane) sums[lane] += sign * part[at + lane];
-    }
-    for (; at < part.size(); ++at) sums[at % lanes] += part[at];
+    const ChangeSketch sums = signed_sum_of_rows(part, random.next());
     const std::uint64_t turn = random.next();
     for (std::size_t lane = 0; lane < lanes; ++lane) {
-      const bool flips = (turn >> (rows_of_a_draw + lane) & 1U) != 0;
-      sketch[(lane + turn) % lanes] += flips ? -sums[lane] : sums[lane];
+      const float sign = sign_of_bit[turn >> (rows_of_a_draw + lane) & 1U];
+      sketch[(lane + turn) % lanes] += sign * sums[lane];
     }
   }
 }
@@ -60,22 +63,22 @@ void subtract(const Packed& change, double factor, std::size_t chunk, ChunkTenso
 
 // `move` is -pull * sent. Returns the share of the sent change that still lies between the base and
 // the weights.
-float share_not_undone(std::span<const float> move, double pull, const WeightPieces& weights,
-                       Range range, std::span<const float> base) {
+float share_not_undone(std::span<const float> move, double pull, std::span<const float> own,
+                       std::span<const float> base) {
   const double length = norm_of(move);
   if (length == 0) return 1;
   constexpr std::size_t lanes = 8;  // which the compiler can vectorise
-  std::array<double, lanes> products{};
-  for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {
-    const auto add = [&](std::size_t i, std::size_t lane) {
-      products[lane] += double{base[at + i] - own[i]} * move[at + i];
-    };
-    std::size_t i = 0;
-    for (; i + lanes <= own.size(); i += lanes) {
-      for (std::size_t lane = 0; lane < lanes; ++lane) add(i + lane, lane);
+  const std::size_t whole = own.size() - own.size() % lanes;
+  const auto product = [=](std::size_t i) { return double{base[i] - own[i]} * move[i]; };
+  auto products = with_wide_vectors([=] {
+    std::array<double, lanes> sums{};
+    for (std::size_t i = 0; i < whole; i += lanes) {
+#pragma GCC unroll 8
+      for (std::size_t lane = 0; lane < lanes; ++lane) sums[lane] += product(i + lane);
     }
-    for (; i < own.size(); ++i) add(i, 0);
+    return sums;
   });
+  for (std::size_t i = whole; i < own.size(); ++i) products[0] += product(i);
   const double share = pull * std::reduce(products.begin(), products.end()) / (length * length);
   return share > 0 ? static_cast<float>(std::min(share, 1.0)) : 0;
 }
@@ -140,32 +143,37 @@ bool OwnChange::has_work_in(Codec codec) const {
          !(waiting_->is_partial && under_way_.empty());
 }
 
-bool OwnChange::pass(const WeightPieces& weights, const PassOrder& order) {
+bool OwnChange::pass(const WeightMemory& weights, const PassOrder& order) {
   const bool changes_weights = has_news();
   if (is_discarded_) steps_ahead_ = 0;
   std::vector<float> room(chunks_.front().elements);
+  std::vector<float> converted(room.size());
   PackedWork work{.change = {range_.size(), {}}, .is_partial = !under_way_.empty()};
   for (std::size_t chunk = 0; chunk < chunks_.size(); ++chunk) {
     const std::span<float> values = std::span(room).first(chunks_[chunk].elements);
-    if (changes_weights) apply(chunk, weights, order, values);
-    if (order.kind == PassOrder::Kind::apply) continue;
-    read_change(chunk, weights, values);
-    pack_chunk(chunk, values, order, work);
+    const std::size_t first = range_.begin + chunks_[chunk].tensors.first;
+    const std::span<float> own = weights.read(first, std::span(converted).first(values.size()));
+    if (changes_weights) apply(chunk, own, order, values);
+    if (order.kind != PassOrder::Kind::apply) {
+      read_change(chunk, own, values);
+      pack_chunk(chunk, values, order, work);
+    }
+    if (!changes_weights) continue;
+    // An anchor is rounded to the nearest, so that all peers and exports end with the same weights.
+    weights.write(first, own, is_discarded_ ? std::nullopt : std::optional(roundings_.next()));
   }
   end_pass(weights, order, std::move(work));
   return changes_weights;
 }
 
-void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, const PassOrder& order,
+void OwnChange::apply(std::size_t chunk, std::span<float> own, const PassOrder& order,
                       std::span<float> room) {
   const std::size_t first = chunks_[chunk].tensors.first;
-  const Range range{range_.begin + first, range_.begin + first + room.size()};
   const std::span<const float> anchor = std::span<const float>(anchor_).subspan(first, room.size());
   const std::span<const float> base = std::span<const float>(base_).subspan(first, room.size());
   if (is_discarded_) {
-    return for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {
-      std::ranges::copy(anchor.subspan(at, own.size()), own.begin());
-    });
+    std::ranges::copy(anchor, own.begin());
+    return;
   }
   // A jump cannot be told from the means beside it, so those are taken plainly.
   std::ranges::fill(room, 0.0F);
@@ -178,28 +186,25 @@ void OwnChange::apply(std::size_t chunk, const WeightPieces& weights, const Pass
   // Only a peer that had weight in a mean has a pull below 1.
   const auto count = static_cast<double>(taken_.size());
   const bool may_shrink = pulls < count && !order.is_over_zeros;
-  const float share = may_shrink ? share_not_undone(room, pulls / count, weights, range, base) : 1;
+  const float share = may_shrink ? share_not_undone(room, pulls / count, own, base) : 1;
   const double merged = merges_.pull - (1 - share) * pulls + merges_.lead;
   const auto beyond_means = static_cast<float>(has_jumped_ ? 0 : merged / means_ - 1);
-  for (std::size_t i = 0; i < room.size(); ++i) {
-    room[i] = share * room[i] + beyond_means * (anchor[i] - base[i]);
-  }
-  add_to_sketch(room, chunk, explained_);
-  for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {
-    for (std::size_t i = 0; i < own.size(); ++i) {
-      own[i] += (anchor[at + i] - base[at + i]) + room[at + i];
+  with_wide_vectors([=] {
+    for (std::size_t i = 0; i < room.size(); ++i) {
+      const float means = anchor[i] - base[i];
+      const float rest = share * room[i] + beyond_means * means;
+      own[i] += means + rest;
+      room[i] = rest;
     }
   });
+  add_to_sketch(room, chunk, explained_);
 }
 
-void OwnChange::read_change(std::size_t chunk, const WeightPieces& weights,
+void OwnChange::read_change(std::size_t chunk, std::span<const float> own,
                             std::span<float> change) const {
-  const std::size_t first = chunks_[chunk].tensors.first;
-  const Range range{range_.begin + first, range_.begin + first + change.size()};
-  const std::span<const float> anchor =
-      std::span<const float>(anchor_).subspan(first, change.size());
-  for_each_piece(weights, range, [&](std::span<float> own, std::size_t at) {
-    for (std::size_t i = 0; i < own.size(); ++i) change[at + i] = own[i] - anchor[at + i];
+  const auto anchor = std::span<const float>(anchor_).subspan(chunks_[chunk].tensors.first);
+  with_wide_vectors([=] {
+    for (std::size_t i = 0; i < own.size(); ++i) change[i] = own[i] - anchor[i];
   });
 }
 
@@ -218,7 +223,7 @@ void OwnChange::pack_chunk(std::size_t chunk, std::span<float> change, const Pas
   work.change.chunks.push_back(std::move(packed).value_or(PackedChunk()));
 }
 
-void OwnChange::end_pass(const WeightPieces& weights, const PassOrder& order, PackedWork work) {
+void OwnChange::end_pass(const WeightMemory& weights, const PassOrder& order, PackedWork work) {
   base_ = anchor_;
   taken_.clear();
   merges_ = {0, 0};
@@ -231,9 +236,8 @@ void OwnChange::end_pass(const WeightPieces& weights, const PassOrder& order, Pa
   waiting_.reset();  // first, because it may hold a copy of the weights
   if (order.copies_weights) {
     work.weights = Values::written(range_.size(), {}, [&](std::span<float> copy) {
-      for_each_piece(weights, range_, [&](std::span<float> own, std::size_t at) {
-        std::ranges::copy(own, copy.subspan(at).begin());
-      });
+      const std::span<float> own = weights.read(range_.begin, copy);
+      if (own.data() != copy.data()) std::ranges::copy(own, copy.begin());
     });
   }
   waiting_ = std::move(work);

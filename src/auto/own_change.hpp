@@ -13,7 +13,9 @@
 #include <vector>
 
 #include "auto/update_rule.hpp"
+#include "auto/weight_memory.hpp"
 #include "base/fragments.hpp"
+#include "base/random.hpp"
 #include "base/stride.hpp"
 #include "codec/packing.hpp"
 #include "moshpit/values.hpp"
@@ -28,9 +30,6 @@ struct PackedWork {
   Values weights{};         // a lone peer's, which become its anchor exactly
   bool is_partial = false;  // it lacks what was under way when it was packed
 };
-
-// All of a model's parameters, wherever they lie.
-using WeightPieces = std::vector<std::span<float>>;
 
 // What a pass does after it has applied the averages.
 struct PassOrder {
@@ -68,7 +67,7 @@ class OwnChange {
   void local_step_ended() { ++steps_ahead_; }
   void take_back_steps(std::uint64_t count) { steps_ahead_ -= std::min(steps_ahead_, count); }
   // Returns whether it has changed the weights.
-  bool pass(const WeightPieces& weights, const PassOrder& order);
+  bool pass(const WeightMemory& weights, const PassOrder& order);
   // The weights have been set to something that the anchor lacks.
   void continue_work();
 
@@ -91,12 +90,12 @@ class OwnChange {
   };
 
   void move_anchor(Values anchor);
-  void apply(std::size_t chunk, const WeightPieces& weights, const PassOrder& order,
+  void apply(std::size_t chunk, std::span<float> own, const PassOrder& order,
              std::span<float> room);
-  void read_change(std::size_t chunk, const WeightPieces& weights, std::span<float> change) const;
+  void read_change(std::size_t chunk, std::span<const float> own, std::span<float> change) const;
   void pack_chunk(std::size_t chunk, std::span<float> change, const PassOrder& order,
                   PackedWork& work) const;
-  void end_pass(const WeightPieces& weights, const PassOrder& order, PackedWork work);
+  void end_pass(const WeightMemory& weights, const PassOrder& order, PackedWork work);
 
   Range range_;
   std::span<const ChunkShape> chunks_;
@@ -110,7 +109,8 @@ class OwnChange {
   double means_ = 0;
   bool has_jumped_ = false;
   bool is_discarded_ = false;
-  ChangeSketch explained_{};  // the part of weights - base that is no fresh work
+  ChangeSketch explained_{};        // the part of weights - base that is no fresh work
+  Random roundings_{range_.begin};  // of 16-bit weights
   double norm_ = 0;
   std::uint64_t steps_ahead_ = 0;
   std::uint64_t steps_waiting_ = 0;

@@ -18,7 +18,8 @@ class OwnChangeTest : public ::testing::Test {
   }
   void pass(PassOrder::Kind kind) {
     const std::span all(weights);
-    change.pass({all.first(100), all.subspan(100)}, {kind, Codec::int1, ++seed});
+    change.pass(WeightMemory::of_floats({all.first(100), all.subspan(100)}),
+                {kind, Codec::int1, ++seed});
   }
   PackedWork send() {
     pass(PassOrder::Kind::pack);
@@ -44,11 +45,11 @@ class OwnChangeTest : public ::testing::Test {
   float pull_after(LateMean values) {
     OwnChange late({0, size}, shapes, std::vector<float>(size));
     std::ranges::fill(weights, values.sent);
-    late.pass({weights}, {PassOrder::Kind::pack, Codec::int8});
+    late.pass(WeightMemory::of_floats({weights}), {PassOrder::Kind::pack, Codec::int8});
     const PackedWork work = late.take_work().value();
     std::ranges::fill(weights, values.now);
     late.step_ended(std::vector(size, values.mean), work.change, {0.5, 0});
-    late.pass({weights}, {});
+    late.pass(WeightMemory::of_floats({weights}), {});
     return weights[0] - values.now;
   }
 

@@ -17,6 +17,7 @@ from moshpit._state.shards import local_part, shard_like
 
 # torch.compile and activation checkpointing add these, and need not be used on every peer.
 _WRAPPERS = ("_orig_mod", "_checkpoint_wrapped_module")
+_CODECS = {torch.float32: 0, torch.float16: 1, torch.bfloat16: 2}  # as moshpit::Codec
 _LIBC = ctypes.CDLL(None)
 
 
@@ -156,17 +157,28 @@ def inner_tensors(name: str, tensor: Any) -> dict[str, Tensor]:
 
 
 def locations_of(tensors: Iterable[Tensor]) -> bytes:
-    """Packs each address and length, if C++ can use all the tensors in place. Otherwise empty."""
-    places = []
+    """Packs a TensorView of each, if C++ can use all the tensors in place. Otherwise empty."""
+    places, words = [], []
     for one in tensors:
-        is_usual = type(one) is torch.nn.Parameter and one.dtype == torch.float32
-        if not (is_usual and is_on_host(one) and one.is_contiguous()):
+        is_usual = type(one) is torch.nn.Parameter and one.dtype in _CODECS
+        if not (is_usual and is_on_host(one) and _fills_its_memory(one)):
             return b""
-        places.append((one.data_ptr(), one.numel()))
-    ordered = sorted(places)
-    if any(at + 4 * length > after for (at, length), (after, _) in zip(ordered, ordered[1:])):
+        places.append((one.data_ptr(), one.numel() * one.element_size()))
+        words += [one.data_ptr(), _CODECS[one.dtype], one.dim()]
+        for dimension in zip(one.shape, one.stride()):
+            words += dimension
+    places.sort()
+    if any(at + length > after for (at, length), (after, _) in zip(places, places[1:])):
         return b""
-    return b"".join(struct.pack("PN", *place) for place in places)
+    return struct.pack(f"{len(words)}N", *words)
+
+
+def _fills_its_memory(tensor: Tensor) -> bool:
+    """Returns whether it is contiguous in some order of its dimensions, as with channels_last."""
+    if tensor.is_contiguous():
+        return True
+    order = sorted(range(tensor.dim()), key=tensor.stride().__getitem__, reverse=True)
+    return tensor.detach().permute(order).is_contiguous()
 
 
 def is_dense(tensor: Tensor) -> bool:

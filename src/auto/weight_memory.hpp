@@ -1,0 +1,38 @@
+// WeightMemory: a model's own tensors in main memory, as one vector of floats. A pass reads and
+// writes it a chunk at a time, so 16-bit and strided tensors are converted in the cache. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "moshpit/trained_model.hpp"
+
+namespace moshpit {
+
+class WeightMemory {
+ public:
+  explicit WeightMemory(std::vector<TensorView> tensors);
+  static WeightMemory of_floats(const std::vector<std::span<float>>& pieces);
+
+  bool empty() const { return tensors_.empty(); }
+
+  // The room.size() values from `first` on: in their own memory if they lie there as consecutive
+  // floats, and otherwise in the room.
+  std::span<float> read(std::size_t first, std::span<float> room) const;
+  // Takes back what read() gave, and may change it. With a seed, 16-bit tensors round up or down at
+  // random, or small averages would be lost. Those that get a value that is not finite may keep
+  // their old ones.
+  void write(std::size_t first, std::span<float> values, std::optional<std::uint64_t> seed) const;
+
+ private:
+  template <class Visit>
+  void for_each_tensor(std::size_t first, std::span<float> values, Visit visit) const;
+
+  std::vector<TensorView> tensors_;
+  std::vector<std::size_t> starts_{0};  // of each tensor, and the end of the last
+};
+
+}  // namespace moshpit
