@@ -121,7 +121,8 @@ struct TrainedModel {
   // fetches_ranges.
   std::optional<DeviceCallbacks> device = {};
   std::optional<SecondMoments> second_moments = {};
-  // Replaces parameters_in_place, for tensors that may also have 16 bits or strides. Optional.
+  // Like parameters_in_place, but also for 16-bit and strided tensors. If both are set, this one
+  // is used. Optional.
   std::function<std::vector<TensorView>()> tensors_in_place = {};
 };
 

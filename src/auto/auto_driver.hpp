@@ -1,6 +1,7 @@
 // AutoDriver: runs an AutoTraining. The same driver serves a real peer, where each side has a
 // thread (background_work.cpp), and a simulated one, where each is a coroutine. Its host only
-// waits, keeps the time and carries steps to the network. One side at a time.
+// waits, keeps the time and carries steps to the network. One side at a time, except during
+// AutoHost::beside_training().
 #pragma once
 
 #include <cstddef>
