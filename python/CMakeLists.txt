@@ -64,6 +64,7 @@ foreach(name examples learning fine_tuning optimizer optimizer_ranks frameworks 
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
 endforeach()
 moshpit_package_test(python_current_suite pytorch test/suite_test.py)
+moshpit_package_test(python_current_size pytorch ../lab/python/size/size_test.py)
 # script/test sets MOSHPIT_TEST_DEVICE for --cuda. The fake device cannot run other libraries' kernels.
 foreach(name same_as_pytorch numerics device optimizer auto torch_state)
   moshpit_package_test(python_device_${name} pytorch test/${name}_test.py)
