@@ -57,6 +57,12 @@ def steps_to_reach(target: float, loss_after: Callable[[int], float], guess: flo
     return None
 
 
+def square_shape(size: float) -> tuple[int, int]:
+    """Requires: size >= 1."""
+    rows = round(math.sqrt(size))
+    return rows, round(size / rows)
+
+
 def split_evenly(sizes: Sequence[int], count: int) -> list[list[int]]:
     """Deals out the indexes of `sizes`, the largest first, each to the smallest part so far."""
     parts: list[list[int]] = [[] for _ in range(count)]

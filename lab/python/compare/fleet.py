@@ -36,6 +36,8 @@ def _parse() -> argparse.Namespace:
     add("--seeds", nargs="+", type=at_least(0, int), default=[1], help="default: 1")
     add("--seconds", type=at_least(1, float), help="of a run; the default depends on the task")
     add("--step-seconds", type=at_least(0.01, float), help="of the fastest machine; likewise")
+    add("--millions", type=at_least(0, float), default=12.5,
+        help="idle parameters fill the model up to this size; default: %(default)s")
     add("--no-speed-up", action="store_true", help="compare losses only, which needs no baselines")
     add("--baseline-seed", type=at_least(0, int), help="one for all runs; default: each run's own")
     add("--output", type=Path, default=Path("build/fleet"), help="default: %(default)s")
@@ -51,19 +53,21 @@ def _parse() -> argparse.Namespace:
 def _load_task(options: argparse.Namespace) -> tasks.Task:
     options.cache.mkdir(parents=True, exist_ok=True)
     if options.task == "lora":
-        return lora.task(options.data, options.cache)
-    return (tasks.character_gpt if options.task == "gpt" else tasks.convnet)(options.data)
+        task = lora.task(options.data, options.cache)
+    else:
+        task = (tasks.character_gpt if options.task == "gpt" else tasks.convnet)(options.data)
+    return task._replace(padded_size=round(options.millions * 1e6))
 
 
 def _measure(options: argparse.Namespace, task: tasks.Task, seed: int, name: str,
              contender: Contender) -> fleet_report.Run:
     print(f"{options.task}, {name}, seed {seed}: {contender}", file=sys.stderr)
     fleet = FLEETS[name].fastest_alone() if contender.name == "alone" else FLEETS[name]
-    trial = timed_run.Trial(task, fleet.scaled(task.parameters, options.step_seconds),
+    trial = timed_run.Trial(task, fleet._replace(step_seconds=options.step_seconds),
                             options.seconds, seed)
     run = {"task": options.task, "data": options.data.resolve().name, "seconds": options.seconds,
            "step_seconds": options.step_seconds, "fleet": name, "seed": seed,
-           "parameters": task.parameters,
+           "parameters": task.parameters, "millions": options.millions,
            "bytes_per_second": [link.bytes_per_second for link in trial.fleet.links],
            **command.attempt(partial(timed_run.measure, trial=trial), contender, options)}
     if "failure" not in run and not options.no_speed_up:

@@ -73,7 +73,8 @@ def _bar(system: str, speed_up: float, left: int, unit: float) -> str:
 
 
 def _conditions(run: Run) -> str:
-    return "{task} on {data}: {seconds:g} s, steps of {step_seconds:g} s".format(**run)
+    size = "{millions:g}M parameters" if "millions" in run else "scaled links"
+    return ("{task} on {data}: {seconds:g} s, steps of {step_seconds:g} s, " + size).format(**run)
 
 
 def _grouped(runs: list[Run], key: Callable[[Run], str]) -> dict[str, list[Run]]:

@@ -21,6 +21,9 @@ class SettingTest(unittest.TestCase):
         self.assertAlmostEqual(fleet.all_reduce_seconds(1000) / 0.05, 250)
         self.assertAlmostEqual(fleet.links[0].round_trip / 0.05, 0.25)
 
+    def test_idle_matrices_are_nearly_square(self):
+        self.assertEqual([figures.square_shape(size) for size in (1, 10_100)], [(1, 1), (100, 101)])
+
     def test_slow_machines_and_pauses_do_not_lower_the_goodput(self):
         self.assertAlmostEqual(FLEETS["unequal"].goodput(600, 60), 1)
         self.assertAlmostEqual(FLEETS["pauses"].goodput(1200, 66), 1)
@@ -63,6 +66,10 @@ class ReportTest(unittest.TestCase):
         runs = [run(loss=1), run(loss=2), run(loss=6), run(failure="?"), run(loss=9, seconds=5)]
         self.assertIn("| equal | ddp | 4, 1 failed |  | 2.000 (1.000 to 6.000) |",
                       fleet_report.tables(runs))
+
+    def test_sizes_and_scaled_links_are_kept_apart(self):
+        runs = [run(loss=1), run(loss=1, millions=1, lr=1), run(loss=1, millions=2, lr=1)]
+        self.assertEqual(fleet_report.tables(runs).count("| equal | ddp | 1 |"), 3)
 
     def test_bars_are_as_long_as_the_speed_ups(self):
         svg = fleet_report.plot([run(speed_up=0.5), run(speed_up=2, system="moshpit"), run()])

@@ -11,10 +11,10 @@ import torch
 from char_gpt import Book, Gpt
 from torch import Tensor, nn
 
+from compare.figures import square_shape
 from compare.setting import Failure
 
-# Idle parameters fill each model up to about this size. The scaled link of a smaller model would
-# be so slow that heartbeats fill it.
+# For scaled links. That of a smaller model would be so slow that heartbeats fill it.
 _PADDED_SIZE = 1_120_000
 _WEIGHT_SCALE = 0.02  # as in GPT-2
 _SHORTEST_TEXT = 10_000  # bytes
@@ -32,6 +32,7 @@ class Task(NamedTuple):
     batch_size: int
     draw: Callable[[int, torch.Generator], Tensor]
     held_out: Tensor
+    padded_size: int = _PADDED_SIZE
 
     @property
     def parameters(self) -> int:
@@ -42,12 +43,17 @@ class Task(NamedTuple):
         return self.build()
 
     def padded_model(self, seed: int) -> nn.Module:
-        """Each layer also has idle parameters, which are averaged but not used."""
+        """Each layer also has a matrix of idle parameters, which is sent but not used.
+
+        It gets no gradient, so the optimizer skips it. A vector would be unfair to PowerSGD and to
+        moshpit's summary of second moments, which both send vectors whole.
+        """
         model = self.model(seed)
-        factor = round(_PADDED_SIZE / sum(one.numel() for one in model.parameters())) - 1
+        factor = self.padded_size / sum(one.numel() for one in model.parameters()) - 1
         for layer in model.modules():
-            if size := factor * sum(one.numel() for one in layer.parameters(recurse=False)):
-                layer.register_parameter("idle", nn.Parameter(_WEIGHT_SCALE * torch.randn(size)))
+            if (size := factor * sum(one.numel() for one in layer.parameters(recurse=False))) >= 1:
+                values = _WEIGHT_SCALE * torch.randn(square_shape(size))
+                layer.register_parameter("idle", nn.Parameter(values))
         return model
 
     def optimizer_for(self, parameters: Iterable[nn.Parameter]) -> torch.optim.Optimizer:

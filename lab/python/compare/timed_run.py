@@ -26,7 +26,7 @@ from compare.tasks import Task
 
 class Trial(NamedTuple):
     task: Task
-    fleet: Fleet  # scaled to the task
+    fleet: Fleet
     seconds: float
     seed: int
 
