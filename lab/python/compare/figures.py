@@ -10,6 +10,8 @@ _WARM_UP = 0.04  # of a run
 _FINAL_LR = 0.1  # of the highest
 # Of the baselines, in steps. They do not depend on the time budget, so all budgets share them.
 _LENGTHS = sorted({round(1200 * 1.6**power) for power in range(-15, 15)})
+_LR_RATIO = 1.5  # between two rates that are tried; the loss is flat that close to its minimum
+_MOST_LRS = 9  # so that a search ends where the loss hardly depends on the rate
 
 
 class Mark(NamedTuple):
@@ -37,6 +39,23 @@ def lr_factor(progress: float) -> float:
     """A linear warm-up and a cosine decay, for a progress from 0 to 1."""
     cosine = (1 + math.cos(math.pi * min(progress, 1.0))) / 2
     return min(progress / _WARM_UP, _FINAL_LR + (1 - _FINAL_LR) * cosine)
+
+
+def best_lr(loss_at: Callable[[float], float], guess: float) -> tuple[float, float]:
+    """Returns a rate and its loss. It searches until a lower and a higher rate are both worse."""
+    losses: dict[int, float] = {}
+    best = 0
+    while len(losses) < _MOST_LRS and (untried := {best - 1, best, best + 1} - losses.keys()):
+        for power in sorted(untried):
+            loss = loss_at(guess * _LR_RATIO**power)
+            losses[power] = math.inf if math.isnan(loss) else loss
+        best = min(sorted(losses), key=losses.__getitem__)
+    return guess * _LR_RATIO**best, losses[best]
+
+
+def lengths_up_to(steps: float) -> list[int]:
+    """The baselines that steps_to_reach() needs for any answer of at most `steps`."""
+    return _LENGTHS[:1 + sum(length < steps for length in _LENGTHS)]
 
 
 def steps_to_reach(target: float, loss_after: Callable[[int], float], guess: float,

@@ -19,6 +19,7 @@ from compare.setting import FLEETS, Contender
 
 # The seconds of a run and of a step. Four peers then need about one CPU core.
 _TIMES = {"gpt": (120.0, 0.1), "convnet": (25.0, 0.05), "lora": (25.0, 0.1)}
+_GPT_LR = 3e-3  # the task's own rate, which script/compare uses, is too high for one machine
 
 
 def _parse() -> argparse.Namespace:
@@ -38,6 +39,11 @@ def _parse() -> argparse.Namespace:
     add("--step-seconds", type=at_least(0.01, float), help="of the fastest machine; likewise")
     add("--millions", type=at_least(0, float), default=12.5,
         help="idle parameters fill the model up to this size; default: %(default)s")
+    add("--lr", type=at_least(1e-9, float),
+        help="of all systems; the default depends on the task. Baselines search for their best")
+    add("--baselines", type=at_least(0, float), nargs="?", const=2.5, metavar="SPEED_UP",
+        help="only compute, cache and print the lone machine's runs for speed-ups of up to "
+             "%(const)s or this. It needs neither root nor an idle machine")
     add("--no-speed-up", action="store_true", help="compare losses only, which needs no baselines")
     add("--baseline-seed", type=at_least(0, int), help="one for all runs; default: each run's own")
     add("--output", type=Path, default=Path("build/fleet"), help="default: %(default)s")
@@ -45,6 +51,8 @@ def _parse() -> argparse.Namespace:
         default=Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "moshpit/fleet"))
     command.add_testbed_options(parser)
     options = parser.parse_args()
+    if options.report and options.baselines is not None:
+        parser.error("--baselines needs --data instead of --report")
     options.seconds = options.seconds or _TIMES[options.task][0]
     options.step_seconds = options.step_seconds or _TIMES[options.task][1]
     return options
@@ -56,7 +64,8 @@ def _load_task(options: argparse.Namespace) -> tasks.Task:
         task = lora.task(options.data, options.cache)
     else:
         task = (tasks.character_gpt if options.task == "gpt" else tasks.convnet)(options.data)
-    return task._replace(padded_size=round(options.millions * 1e6))
+    lr = options.lr or (_GPT_LR if options.task == "gpt" else task.lr)
+    return task._replace(lr=lr, padded_size=round(options.millions * 1e6))
 
 
 def _measure(options: argparse.Namespace, task: tasks.Task, seed: int, name: str,
@@ -67,7 +76,7 @@ def _measure(options: argparse.Namespace, task: tasks.Task, seed: int, name: str
                             options.seconds, seed)
     run = {"task": options.task, "data": options.data.resolve().name, "seconds": options.seconds,
            "step_seconds": options.step_seconds, "fleet": name, "seed": seed,
-           "parameters": task.parameters, "millions": options.millions,
+           "parameters": task.parameters, "millions": options.millions, "lr": task.lr,
            "bytes_per_second": [link.bytes_per_second for link in trial.fleet.links],
            **command.attempt(partial(timed_run.measure, trial=trial), contender, options)}
     if "failure" not in run and not options.no_speed_up:
@@ -77,7 +86,16 @@ def _measure(options: argparse.Namespace, task: tasks.Task, seed: int, name: str
     return run
 
 
+def _print_baselines(options: argparse.Namespace) -> None:
+    task, steps = _load_task(options), options.baselines * options.seconds / options.step_seconds
+    for seed in options.seeds if options.baseline_seed is None else [options.baseline_seed]:
+        print(baseline.table(task, seed, steps, options.cache), end="\n\n")
+
+
 def _run(options: argparse.Namespace) -> bool:
+    if options.baselines is not None:
+        _print_baselines(options)
+        return True
     contenders = [Contender.parse(text) for text in options.systems]
     options.output.mkdir(parents=True, exist_ok=True)
     file = options.output / "results.json"

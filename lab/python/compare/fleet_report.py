@@ -73,7 +73,7 @@ def _bar(system: str, speed_up: float, left: int, unit: float) -> str:
 
 
 def _conditions(run: Run) -> str:
-    size = "{millions:g}M parameters" if "millions" in run else "scaled links"
+    size = "{millions:g}M parameters, lr {lr:g}" if "millions" in run else "scaled links"
     return ("{task} on {data}: {seconds:g} s, steps of {step_seconds:g} s, " + size).format(**run)
 
 

@@ -53,6 +53,19 @@ class BaselineTest(unittest.TestCase):
             steps = figures.steps_to_reach(-math.log(1500), lambda n: -math.log(n), guess, 9600)
             self.assertAlmostEqual(steps, 1500)
 
+    def test_the_best_rate_is_found_on_either_side_and_below_divergence(self):
+        def loss_at(lr):
+            return math.nan if lr > 50 else abs(lr - 27)
+
+        for guess in (8, 27, 91.125):
+            self.assertAlmostEqual(figures.best_lr(loss_at, guess)[0], 27)
+
+    def test_runs_made_ahead_of_time_suffice(self):
+        losses = {length: -math.log(length) for length in figures.lengths_up_to(3000)}
+        for steps in (5, 3000):
+            self.assertAlmostEqual(
+                figures.steps_to_reach(-math.log(steps), losses.__getitem__, 1200, 9600), steps)
+
     def test_only_the_needed_runs_are_made(self):
         self.assertEqual(figures.steps_to_reach(1, {1200: 2, 1920: 1}.get, 1100, 9600), 1920)
 
