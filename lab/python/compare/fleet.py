@@ -1,8 +1,8 @@
 """Measures how much sooner a fleet reaches a loss than its fastest machine alone.
 
 Each system trains for the same time, on each fleet and with each seed. The runs are appended to
-OUTPUT/results.json. All runs in that file are printed, and drawn in OUTPUT/fleet.svg.
-docs/results/fleet.md has the method.
+OUTPUT/results.json. All runs in that file are printed, and each system's best setting is drawn in
+OUTPUT/fleet.svg. docs/results/fleet.md has the method.
 """
 
 import argparse
@@ -33,7 +33,7 @@ def _parse() -> argparse.Namespace:
     add("--fleets", nargs="+", choices=FLEETS, default=["equal"], help="default: equal")
     add("--systems", nargs="+", default=["moshpit"], metavar="SYSTEM",
         help="alone, moshpit (the default), ddp, hivemind or torchft, each with any keywords: "
-             "'moshpit mode=outer period=30'")
+             "'moshpit mode=outer period=30'. Without any, the last three try several settings")
     add("--seeds", nargs="+", type=at_least(0, int), default=[1], help="default: 1")
     add("--seconds", type=at_least(1, float), help="of a run; the default depends on the task")
     add("--step-seconds", type=at_least(0.01, float), help="of the fastest machine; likewise")
@@ -96,7 +96,7 @@ def _run(options: argparse.Namespace) -> bool:
     if options.baselines is not None:
         _print_baselines(options)
         return True
-    contenders = [Contender.parse(text) for text in options.systems]
+    contenders = [one for text in options.systems for one in Contender.parse(text).candidates()]
     options.output.mkdir(parents=True, exist_ok=True)
     file = options.output / "results.json"
     earlier = len(fleet_report.load(file))

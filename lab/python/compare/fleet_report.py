@@ -2,6 +2,7 @@
 
 import html
 import json
+import math
 import statistics
 from pathlib import Path
 from typing import Any, Callable
@@ -35,18 +36,20 @@ def append(file: Path, run: Run) -> None:
 
 
 def tables(runs: list[Run]) -> str:
-    """Cells are medians, with the range in brackets."""
+    """Each system's best setting comes first. Cells are medians, with the range in brackets."""
     lines = []
     for title, comparable in _grouped(runs, _conditions).items():
-        lines += ["", title, "", row(_COLUMNS), row(["--"] * len(_COLUMNS))]
-        for of_fleet in _grouped(comparable, lambda run: run["fleet"]).values():
-            lines += map(_table_row, _grouped(of_fleet, lambda run: run["system"]).values())
+        best = _best_settings(comparable)
+        lines += _table(title, best)
+        if others := [run for run in comparable if run not in best]:
+            lines += _table("The other settings that were tried", others)
     return "\n".join(lines)
 
 
 def plot(runs: list[Run]) -> str:
-    """A bar for the median speed-up of each system, and a dashed line for one machine alone."""
-    runs = [run for run in runs if run.get("speed_up") is not None]
+    """A bar for the median speed-up of each system's best setting, and a line for one machine."""
+    runs = [run for comparable in _grouped(runs, _conditions).values()
+            for run in _best_settings(comparable) if run.get("speed_up") is not None]
     left = _MARGIN + _LETTER * max((len(run["system"]) for run in runs), default=0)
     unit = _LONGEST_BAR / max([1.0, *_values(runs, "speed_up")])
     lines = ['<text x="10" font-size="15">Speed-up over the fastest machine alone (dashed)</text>']
@@ -62,6 +65,23 @@ def plot(runs: list[Run]) -> str:
         '<rect width="100%" height="100%" fill="white"/>',
         *(f'<g transform="translate(0 {_LINE * index})">{line}</g>'
           for index, line in enumerate(lines, 1)), "</svg>\n"])
+
+
+def _best_settings(comparable: list[Run]) -> list[Run]:
+    """For each fleet and system, the runs of the setting with the lowest median loss."""
+    def loss(runs: list[Run]) -> float:
+        return statistics.median(_values(runs, "loss") or [math.inf])
+
+    systems = _grouped(comparable, lambda run: f"{run['fleet']} {run['system'].split()[0]}")
+    return [one for runs in systems.values()
+            for one in min(_grouped(runs, lambda run: run["system"]).values(), key=loss)]
+
+
+def _table(title: str, runs: list[Run]) -> list[str]:
+    lines = ["", title, "", row(_COLUMNS), row(["--"] * len(_COLUMNS))]
+    for of_fleet in _grouped(runs, lambda run: run["fleet"]).values():
+        lines += map(_table_row, _grouped(of_fleet, lambda run: run["system"]).values())
+    return lines
 
 
 def _bar(system: str, speed_up: float, left: int, unit: float) -> str:

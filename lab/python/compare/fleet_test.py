@@ -1,6 +1,7 @@
 """Tests the parts of the fleet benchmark that need neither namespaces nor third-party packages."""
 
 import math
+import re
 import tempfile
 import unittest
 from pathlib import Path
@@ -37,6 +38,10 @@ class SettingTest(unittest.TestCase):
         contender = Contender.parse("moshpit period=30 mode=moshpit-sgd")
         self.assertEqual(contender.keywords, {"period": 30, "mode": "moshpit-sgd"})
         self.assertEqual(str(contender), "moshpit mode=moshpit-sgd period=30")
+
+    def test_other_systems_try_several_settings_unless_one_is_given(self):
+        texts = ("moshpit", "ddp", "hivemind", "torchft", "torchft period=9")
+        self.assertEqual([len(Contender.parse(one).candidates()) for one in texts], [1, 2, 3, 3, 1])
 
     def test_a_mistyped_system_is_refused(self):
         for text in ("", "mode=outer", "moshpit outer", "ddp period=3"):
@@ -83,6 +88,15 @@ class ReportTest(unittest.TestCase):
     def test_sizes_and_scaled_links_are_kept_apart(self):
         runs = [run(loss=1), run(loss=1, millions=1, lr=1), run(loss=1, millions=2, lr=1)]
         self.assertEqual(fleet_report.tables(runs).count("| equal | ddp | 1 |"), 3)
+
+    def test_the_best_setting_of_each_fleet_is_named_and_not_the_luckiest_run(self):
+        runs = [run(system="ddp a=1", failure="?"),
+                *(run(system="ddp a=2", loss=loss, speed_up=1 / loss) for loss in (1, 4, 5)),
+                run(system="ddp a=3", loss=2, speed_up=0.5),
+                run(system="ddp a=4", loss=8, speed_up=0.1, fleet="lan")]
+        texts = [fleet_report.plot(runs), *fleet_report.tables(runs).split("other settings")]
+        self.assertEqual([re.findall(r"ddp a=(\d)", text) for text in texts],
+                         [["3", "4"], ["3", "4"], ["1", "2"]])
 
     def test_bars_are_as_long_as_the_speed_ups(self):
         svg = fleet_report.plot([run(speed_up=0.5), run(speed_up=2, system="moshpit"), run()])

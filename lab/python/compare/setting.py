@@ -11,8 +11,16 @@ PARAMETERS = 25_000_000
 FP32_BYTES = 4
 
 # moshpit checks its own keywords.
-_KEYWORDS = {"alone": (), "moshpit": None, "ddp": ("accumulate",), "hivemind": ("period",),
-             "torchft": ("period", "outer_lr", "outer_momentum")}
+_KEYWORDS = {"alone": (), "moshpit": None, "ddp": ("accumulate", "powersgd"),
+             "hivemind": ("period", "rounds"),
+             "torchft": ("period", "outer_lr", "outer_momentum", "alpha")}
+_CANDIDATES = {
+    "ddp": ("powersgd=0", "powersgd=4"),
+    "hivemind": ("rounds=2", "rounds=4", "rounds=8"),  # fresher averages, or more goodput
+    # The comparison's setting; then little and much momentum, both keeping half of the local work.
+    "torchft": ("outer_lr=0.7 outer_momentum=0.6", "outer_lr=1 outer_momentum=0.4 alpha=0.5",
+                "outer_lr=0.4 outer_momentum=0.9 alpha=0.5"),
+}
 
 
 class Failure(Exception):
@@ -110,6 +118,12 @@ class Contender(NamedTuple):
                 raise Failure(f"{name} has no keyword '{key}'. It has {list(known)}.")
             keywords[key] = _literal(value)
         return Contender(name, keywords)
+
+    def candidates(self) -> list["Contender"]:
+        """The settings to try. Keywords choose a single one."""
+        if self.keywords or self.name not in _CANDIDATES:
+            return [self]
+        return [Contender.parse(f"{self.name} {words}") for words in _CANDIDATES[self.name]]
 
     def __str__(self) -> str:
         pairs = sorted(self.keywords.items())

@@ -43,8 +43,8 @@ def stepper(seat: Seat, training: Training) -> Stepper:
     fleet, matchmaking = seat.fleet, _matchmaking_seconds(seat)
     transfer = fleet.all_reduce_seconds(training.parameters)
     timeout = FP32_BYTES * max(transfer, _MATCHMAKING_SECONDS)  # a round in fp32, on a slow link
-    period = seat.keywords.get("period",
-                               _ROUNDS_PER_PERIOD * (matchmaking + transfer) / fleet.step_seconds)
+    rounds = seat.keywords.get("rounds", _ROUNDS_PER_PERIOD)
+    period = seat.keywords.get("period", rounds * (matchmaking + transfer) / fleet.step_seconds)
     steps_per_call = max(1, round(_SECONDS_PER_CALL * fleet.speeds[seat.rank] / fleet.step_seconds))
     inner = training.optimizer_for(training.model.parameters())
     optimizer = hivemind.Optimizer(

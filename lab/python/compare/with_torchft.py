@@ -76,7 +76,8 @@ def stepper(seat: Seat, training: Training) -> Stepper:
                              momentum=momentum, nesterov=momentum > 0) for fragment in fragments]
     steps = _steps_per_fragment(seat, count, round_seconds)
     diloco = DiLoCo(replica.manager, fragments, inner, outer, sync_every=count * steps,
-                    use_bucketization=True, fragment_sync_delay=steps - 1).__enter__()
+                    use_bucketization=True, fragment_sync_delay=steps - 1,
+                    fragment_update_alpha=seat.keywords.get("alpha", 0.0)).__enter__()
     # Everybody waits while a replacement downloads. So it gets only the global parameters and the
     # outer momentum, and not also a peer's local parameters and inner optimizer.
     replica.manager.register_state_dict_fn("model", lambda _: diloco._restore_parameters(), dict)
