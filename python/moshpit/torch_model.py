@@ -380,7 +380,6 @@ class TorchModel(TrainedModel):
         self._parts.sends_state = self._average_moments and plan.mode not in ("auto", "outer")
         self._is_on_device = not all(map(is_on_host, self._parameters().values()))
         self._batches = DeviceBatches(self._bus)
-        self._bus.fragment_bytes = 4 * plan.elements // max(plan.fragments, 1)
         self._parts.rounding_seed = None
         if not plan.layout and not plan.attachments:
             self._arrange_by_position()

@@ -14,7 +14,7 @@ from unittest import mock
 import moshpit
 import torch
 from devices import DEVICE, counts_traffic, fake
-from moshpit._state import bus, pieces
+from moshpit._state import bus, copier, pieces
 from moshpit._step.device_batches import DeviceBatches
 from optimizer_runs import BATCH, OptimizerRuns, batch_of, small_model, step, weights
 from peer_threads import PLANS, join, train_together
@@ -66,9 +66,9 @@ class Traffic(OptimizerRuns):
                     self.assertLess(one["copies"], 16)
                 self.assertAlmostEqual(bytes_in(counts[8:]), size, delta=0.1)
 
-    def test_a_fragment_of_many_flat_copies_waits_no_more_often(self):
+    def test_many_flat_copies_that_fit_the_ring_wait_no_more_often(self):
         with mock.patch.object(pieces, "FLAT_SIZE", 2000), mock.patch.multiple(
-                bus, FLAT_SIZE=2000, _SPARE_ROOM=16_000):
+                bus, FLAT_SIZE=2000, _COPIES_IN_RING=400):
             for plan in ({"mode": "moshpit-sgd", "period": 2}, PLANS["collective"],
                          {"mode": "outer", "period": 2, "fragments": 2}):
                 with self.subTest(**plan):
@@ -116,11 +116,12 @@ class Copies(OptimizerRuns):
         for events in (bus._recorded_event, lambda _: None):
             model = nn.ParameterList([torch.randn(5, 3).t(), torch.randn(19).bfloat16(),
                                       torch.randn(()), torch.randn(0), torch.randn(2, 6)])
-            trained = moshpit.TorchModel(model.to(DEVICE), SGD(model.parameters()))
+            with mock.patch.object(bus, "FLAT_SIZE", 7):
+                trained = moshpit.TorchModel(model.to(DEVICE), SGD(model.parameters()))
             trained._hold(True)  # as a Trainer does
             expected = weights(model).cpu()
-            with mock.patch.object(pieces, "FLAT_SIZE", 7), mock.patch.multiple(
-                    bus, FLAT_SIZE=7, _SPARE_ROOM=50, _recorded_event=events):
+            with mock.patch.object(pieces, "FLAT_SIZE", 7), mock.patch.object(
+                    copier, "FLAT_SIZE", 7), mock.patch.object(bus, "_recorded_event", events):
                 trained.fetch_range("parameters", 4, 40)
                 self.assert_close(trained.parameters[4:40], expected[4:40], 0)
                 trained.parameters[:] *= 2
@@ -149,6 +150,54 @@ class Copies(OptimizerRuns):
             model.order.data[1:3] = model.order[1:3].flip(0)
         for name, saved in moshpit.load_state_dict(folder).items():
             self.assert_close(saved, model.state_dict()[name], 0)
+
+
+class PinnedMemory(OptimizerRuns):
+    def round_trip(self, tensors):
+        link, there, back = bus.Bus(), {}, {}
+        for i, one in enumerate(tensors):
+            link.write(one, DEVICE, lambda values, i=i: there.update({i: values}))
+        link.send()
+        for i, one in there.items():
+            link.read(one, lambda values, i=i: back.update({i: values.clone()}))
+        link.send()
+        for one in there.values() if DEVICE.type != "cpu" else ():
+            one.zero_()
+        link.wait()
+        for i, one in enumerate(tensors):
+            self.assertEqual(back[i].dtype, one.dtype)
+            self.assertTrue(torch.equal(back[i], one))
+
+    def requests_with_limit(self, limit):
+        def empty(*shape, pin_memory=False, plain=torch.empty, **options):
+            tensor = plain(*shape, **options)
+            requests.append(tensor.nbytes * pin_memory)
+            if requests[-1] > limit:
+                raise RuntimeError("out of memory")
+            return tensor
+
+        requests = []
+        self.enterContext(mock.patch.object(torch, "empty", empty))
+        return requests
+
+    def test_a_large_tensor_needs_little(self):
+        requests = self.requests_with_limit(math.inf)
+        self.round_trip([torch.arange(5_000_000)])
+        self.assertLessEqual(sum(requests), 2**25)
+        self.assertEqual(any(requests), DEVICE.type != "cpu")
+
+    def test_ordinary_memory_stands_in(self):
+        self.requests_with_limit(100)
+        self.round_trip([torch.randn(1000)])
+
+    def test_reuse_spoils_no_copy_of_any_size_or_dtype(self):
+        torch.manual_seed(0)
+        dtypes = torch.uint8, torch.bool, torch.bfloat16, torch.float32, torch.complex128
+        tensors = [torch.randint(9, (3, size)).to(dtype).t()
+                   for size in [0, 500, 0, *torch.randint(40, (30,)).tolist()] for dtype in dtypes]
+        for events in (bus._recorded_event, lambda _: None):
+            with mock.patch.multiple(bus, FLAT_SIZE=64, _recorded_event=events):
+                self.round_trip(tensors)
 
 
 class BadBatches(OptimizerRuns):

@@ -1,11 +1,12 @@
-"""Bus: moves tensors between devices and main memory, in few flat copies that do not block.
+"""Bus: moves tensors between devices and main memory, in flat copies of a bounded size.
 
 Each copy runs on its device's current stream, so it is ordered with the script's own kernels. Its
-pinned memory is read or freed only after an event that follows it has completed.
+slice of the staging ring is read or reused only after an event that follows it has completed. So
+sending blocks only while the ring is full.
 """
 
 import collections
-import functools
+import itertools
 from collections.abc import Iterable
 from typing import Any, Callable, NamedTuple
 
@@ -13,13 +14,14 @@ import torch
 from torch import Tensor
 
 from moshpit import Error
+from moshpit._state.staging import StagingRing
 from moshpit._state.tensors import is_on_host
 
 Receiver = Callable[[Tensor], object]
 _Items = list[tuple[Tensor, Receiver]]
 
-FLAT_SIZE = 2**24  # values in one copy, for which the device needs temporary memory
-_SPARE_ROOM = 2**30  # bytes in flight beyond a fragment; PyTorch never gives pinned memory back
+FLAT_SIZE = 2**21  # float32 values in one copy: 8 MiB take far longer to move than to launch
+_COPIES_IN_RING = 4  # the device works on some while the CPU fills or empties another
 
 
 class _Route(NamedTuple):
@@ -31,22 +33,27 @@ class _Route(NamedTuple):
 class _Copy(NamedTuple):
     device: torch.device
     event: Any  # None if the backend has none
-    memory: Tensor
     arrivals: _Items
 
 
 class Bus:
-    """A tensor that is in the right place already goes to its receiver at once."""
+    """A tensor that is in the right place already goes to its receiver at once.
+
+    Requires: no receiver calls the bus.
+    """
 
     def __init__(self) -> None:
-        self.fragment_bytes = 0
+        self._copy_bytes = 4 * FLAT_SIZE
+        self._ring = StagingRing(_COPIES_IN_RING * self._copy_bytes)
         self._waiting: dict[_Route, _Items] = {}
         self._sizes: collections.Counter[_Route] = collections.Counter()
         self._in_flight: collections.deque[_Copy] = collections.deque()
-        self._bytes_in_flight = 0
 
     def read(self, tensor: Tensor, receiver: Receiver) -> None:
-        """poll() or wait() gives the receiver the values on the CPU, as they were at send()."""
+        """By the end of wait(), the receiver gets the values on the CPU, as they were at send().
+
+        It must copy what it keeps, because their memory is reused.
+        """
         if is_on_host(tensor):
             receiver(tensor)
         else:
@@ -71,48 +78,62 @@ class Bus:
     def wait(self) -> None:
         self.send()
         if any(copy.arrivals for copy in self._in_flight):
-            self._drain()
+            self._complete(len(self._in_flight))
 
     def _add(self, route: _Route, tensor: Tensor, receiver: Receiver) -> None:
-        if route in self._waiting and self._sizes[route] + tensor.numel() > FLAT_SIZE:
+        size = tensor.numel() * tensor.element_size()
+        if route in self._waiting and self._sizes[route] + size > self._copy_bytes:
             self._send(route)
         self._waiting.setdefault(route, []).append((tensor.detach(), receiver))
-        self._sizes[route] += tensor.numel()
+        self._sizes[route] += size
 
     def _send(self, route: _Route) -> None:
         items, size = self._waiting.pop(route), self._sizes.pop(route)
-        if self._bytes_in_flight >= self.fragment_bytes + _SPARE_ROOM:
-            self._drain()
-        memory = torch.empty(size, dtype=route.dtype, device="cpu",
-                             pin_memory=_can_pin(route.device))
-        flat = [tensor.reshape(-1) for tensor, _ in items]
-        if route.to_host:
-            target, source = memory, torch.cat(flat)
+        if size > self._copy_bytes:
+            self._send_in_parts(route, *items[0])  # _add() has left it alone
         else:
-            target = torch.empty(size, dtype=route.dtype, device=route.device)
-            source = torch.cat(flat, out=memory)
-        target.copy_(source, non_blocking=True)
-        parts = target.split_with_sizes([len(one) for one in flat])
-        arrivals = [(part.view(tensor.shape), receiver)
-                    for part, (tensor, receiver) in zip(parts, items)]
-        self._in_flight.append(_Copy(route.device, _recorded_event(route.device), memory,
-                                     arrivals if route.to_host else []))
-        self._bytes_in_flight += size * memory.element_size()
+            self._copy(route, items)
+
+    def _send_in_parts(self, route: _Route, tensor: Tensor, receiver: Receiver) -> None:
+        whole = torch.empty(tensor.shape, dtype=route.dtype,
+                            device="cpu" if route.to_host else route.device)
+        source, target = tensor.reshape(-1), whole.view(-1)
+        count = self._copy_bytes // tensor.element_size()
+        for begin in range(0, len(source), count):
+            self._copy(route, [(source[begin:begin + count], target[begin:begin + count].copy_)])
+        if route.to_host:
+            self._in_flight[-1].arrivals.append((whole, receiver))
+        else:
+            receiver(whole)
+
+    def _copy(self, route: _Route, items: _Items) -> None:
+        flat = [tensor.reshape(-1) for tensor, _ in items]
+        lengths = [len(one) for one in flat]
+        while (memory := self._ring.take(sum(lengths) * flat[0].element_size())) is None:
+            self._complete(1)
+        try:
+            target = _start_copy(route, flat, memory.view(route.dtype))
+            arrivals = [(part.view(tensor.shape), receiver) for part, (tensor, receiver)
+                        in zip(target.split_with_sizes(lengths), items)]
+            event = _recorded_event(route.device)
+        except BaseException:  # a script may go on after the device has run out of memory
+            self._ring.release_newest()
+            raise
+        self._in_flight.append(_Copy(route.device, event, arrivals if route.to_host else []))
         if not route.to_host:
             _deliver(arrivals)
 
-    def _drain(self) -> None:
-        for copy in reversed(self._in_flight):
-            if copy.event is not None and not copy.event.query():
-                copy.event.synchronize()
-        for device in {copy.device for copy in self._in_flight if copy.event is None}:
-            torch.zeros((), device=device).cpu()  # a blocking copy ends after all earlier ones
-        while self._in_flight:
+    def _complete(self, count: int) -> None:
+        """Waits for at least this many of the oldest copies, and delivers them."""
+        if self._in_flight[0].event is None:
+            count = len(self._in_flight)  # such a device can only be waited for as a whole
+        _wait_for(list(itertools.islice(self._in_flight, count)))
+        for _ in range(count):
             self._deliver_oldest()
 
     def _deliver_oldest(self) -> None:
         copy = self._in_flight.popleft()
-        self._bytes_in_flight -= len(copy.memory) * copy.memory.element_size()
+        self._ring.release_oldest()
         _deliver(copy.arrivals)
 
 
@@ -122,6 +143,21 @@ def refuse_graph_capture(devices: Iterable[torch.device]) -> None:
             raise Error("invalid_argument", "step() is being captured in a CUDA graph, whose "
                                             "replays would never average: capture only the forward "
                                             "and backward pass, and call step() after replay().")
+
+
+def _start_copy(route: _Route, flat: list[Tensor], memory: Tensor) -> Tensor:
+    if route.to_host:
+        return memory.copy_(torch.cat(flat), non_blocking=True)
+    target = torch.empty(len(memory), dtype=route.dtype, device=route.device)
+    return target.copy_(torch.cat(flat, out=memory), non_blocking=True)
+
+
+def _wait_for(copies: list[_Copy]) -> None:
+    for copy in reversed(copies):
+        if copy.event is not None and not copy.event.query():
+            copy.event.synchronize()
+    for device in {copy.device for copy in copies if copy.event is None}:
+        torch.zeros((), device=device).cpu()  # a blocking copy ends after all earlier ones
 
 
 def _deliver(arrivals: _Items) -> None:
@@ -136,11 +172,3 @@ def _recorded_event(device: torch.device) -> Any:
     event = backend.Event()
     event.record(backend.current_stream(device))
     return event
-
-
-@functools.cache
-def _can_pin(_device: torch.device) -> bool:
-    try:
-        return is_on_host(torch.empty(1, device="cpu", pin_memory=True))
-    except RuntimeError:
-        return False

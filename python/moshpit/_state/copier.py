@@ -6,7 +6,7 @@ from typing import Callable, Optional
 import torch
 from torch import Tensor
 
-from moshpit._state.bus import Bus
+from moshpit._state.bus import FLAT_SIZE, Bus
 from moshpit._state.gradients import is_reached, store_gradient
 from moshpit._state.optimizer_state import placement_of
 from moshpit._state.pieces import Piece, pieces_of
@@ -62,8 +62,15 @@ class Copier:
         self._bus.send()
 
     def _read(self, values: Tensor, place: Tensor) -> None:
-        if self.holds_values:
+        if not self.holds_values:
+            return
+        if is_on_host(values) or values.numel() <= FLAT_SIZE:
             self._bus.read(values, place.copy_)
+            return
+        # In parts, or the bus would first assemble the whole tensor in memory of its own.
+        source, target = values.reshape(-1), place.view(-1)
+        for begin in range(0, len(source), FLAT_SIZE):
+            self._bus.read(source[begin:begin + FLAT_SIZE], target[begin:begin + FLAT_SIZE].copy_)
 
     def _shared(self, place: Tensor) -> Tensor:
         values = place if self.holds_values else torch.empty_like(place)
