@@ -200,6 +200,57 @@ class PinnedMemory(OptimizerRuns):
                 self.round_trip(tensors)
 
 
+class Holder(nn.Module):
+    """Takes tensors as they come, as extra state and for remember()."""
+
+    def __init__(self, **tensors):
+        super().__init__()
+        self.tensors = tensors
+
+    def get_extra_state(self):
+        return self.tensors
+
+    def set_extra_state(self, state):
+        self.tensors = state
+
+
+class RestoredTensors(OptimizerRuns):
+    def resume(self, saved, fresh, devices=(DEVICE, DEVICE), is_extra=False):
+        folder = self.folder()
+        for holder, device in zip((saved, fresh), devices):
+            model = nn.ModuleList([small_model(), *[holder] * is_extra]).to(device)
+            with join(model, SGD(model.parameters()), period=1, checkpoints=folder) as optimizer:
+                if not is_extra:
+                    optimizer.remember("holder", holder)
+                step(model[0], optimizer, batch_of(0))
+        return fresh.tensors
+
+    def test_they_return_to_their_devices(self):
+        def tensors(value):
+            return {"far": [(torch.full((2,), value, device=DEVICE),)], "near": torch.ones(2)}
+
+        saved = {**tensors(1), "late": torch.ones(2, device=DEVICE), "rng": torch.get_rng_state()}
+        for is_extra in (False, True):
+            with self.subTest(is_extra=is_extra):
+                fresh = Holder(**tensors(0), late=torch.empty(0))
+                found = self.resume(Holder(**saved), fresh, is_extra=is_extra)
+                self.assertEqual(found["far"][0][0].cpu().tolist(), [1, 1])
+                self.assertEqual({found["far"][0][0].device, found["late"].device}, {DEVICE})
+                self.assertTrue(found["near"].is_cpu and found["rng"].is_cpu)
+
+    def test_an_object_without_state_yet_gets_them_where_they_were(self):
+        fresh = Holder()
+        del fresh.tensors
+        found = self.resume(Holder(far=torch.ones((), device=DEVICE), near=torch.ones(2)), fresh)
+        self.assertEqual((found["far"].device, found["near"].is_cpu), (DEVICE, True))
+
+    def test_they_follow_the_model_to_another_device(self):
+        for old, new in ((DEVICE, torch.device("cpu")), (torch.device("cpu"), DEVICE)):
+            saved = Holder(early=torch.ones(2, device=old), late=torch.ones(2, device=old))
+            found = self.resume(saved, Holder(early=torch.zeros(2, device=new)), (old, new))
+            self.assertEqual([one.device for one in found.values()], [new, new])
+
+
 class BadBatches(OptimizerRuns):
     def setUp(self):
         self.enterContext(warnings.catch_warnings())

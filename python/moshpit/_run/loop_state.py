@@ -8,6 +8,7 @@ from moshpit import Error
 from moshpit._base import log
 from moshpit._data.feed import Feed
 from moshpit._state import extra_state
+from moshpit._state.devices import Path, device_of, paths_on_device, to_devices
 from moshpit._step.learning_rates import LearningRates
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
@@ -19,10 +20,14 @@ class LoopState:
         self.rates = LearningRates(optimizer)
         self._objects: dict[str, Any] = {}
         self._saved: dict[str, Any] = {}
+        self._saved_on_device: dict[str, list[Path]] = {}
+        self._device = device_of(one for group in optimizer.param_groups for one in group["params"])
 
     def remember(self, name: str, stateful: Any) -> None:
         if name in self._saved:
-            stateful.load_state_dict(self._saved.pop(name))
+            paths = self._saved_on_device.pop(name, None)
+            stateful.load_state_dict(to_devices(self._saved.pop(name), stateful.state_dict,
+                                                self._device, paths))
         _is_storable(name, stateful.state_dict())
         self._objects[name] = stateful
 
@@ -30,13 +35,18 @@ class LoopState:
         """All ranks call this together."""
         objects = {name: one.state_dict() for name, one in self._objects.items()}
         objects = {name: state for name, state in objects.items() if _is_storable(name, state)}
+        # A model on the CPU does not show which tensors would follow it to a device.
+        on_device = {name: paths_on_device(state) for name, state in objects.items()
+                     if self._device.type != "cpu"}
         return extra_state.encode({"rates": None if self._schedule else self.rates.state_dict(),
                                    "objects": {**self._saved, **objects},
+                                   "on_device": {**self._saved_on_device, **on_device},
                                    "feeds": self._ranks.gather(self._feed.state_dict())})
 
     def resume(self, data: bytes, is_own: bool) -> None:
         state = extra_state.decode(data)
         self._saved = state["objects"]
+        self._saved_on_device = state.get("on_device", {})  # older checkpoints lack it
         self._feed.resume(state["feeds"], is_own)
         if state["rates"] and not self._schedule:
             self.rates.resume(state["rates"])

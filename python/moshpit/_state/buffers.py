@@ -18,6 +18,7 @@ from torch.nn import Module
 from moshpit import Error, TrainingWarning
 from moshpit._state import extra_state
 from moshpit._state.bus import Bus
+from moshpit._state.devices import device_of, to_devices
 from moshpit._state.host_copies import HostCopies
 from moshpit._state.layout import ATTACHMENT, BUFFER, CHANGED, EXTRA, NON_PERSISTENT, ROOM, Entry
 from moshpit._state.tensors import (
@@ -169,7 +170,8 @@ class NamedBuffers:
             data = self._room.numpy().tobytes().rstrip(b"\0")
             states = extra_state.decode(data)
             for name, owner in _extra_owners(self._module).items():
-                owner.set_extra_state(states[name])
+                device = device_of(list(owner.parameters()) or self._module.parameters())
+                owner.set_extra_state(to_devices(states[name], owner.get_extra_state, device))
 
     def _fetch_statistics(self) -> None:
         for name, tensor in self.copies.of(self._tensors()).items():
