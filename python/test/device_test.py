@@ -5,6 +5,7 @@
 """
 
 import collections
+import contextlib
 import math
 import time
 import unittest
@@ -14,6 +15,7 @@ from unittest import mock
 import moshpit
 import torch
 from devices import DEVICE, counts_traffic, fake
+from moshpit._run import membership
 from moshpit._state import bus, copier, pieces
 from moshpit._step.device_batches import DeviceBatches
 from optimizer_runs import BATCH, OptimizerRuns, batch_of, small_model, step, weights
@@ -249,6 +251,43 @@ class RestoredTensors(OptimizerRuns):
             saved = Holder(early=torch.ones(2, device=old), late=torch.ones(2, device=old))
             found = self.resume(saved, Holder(early=torch.zeros(2, device=new)), (old, new))
             self.assertEqual([one.device for one in found.values()], [new, new])
+
+
+@counts_traffic
+class WaitingFraction(OptimizerRuns):
+    def fraction(self, plan, batch_time, copy_time):
+        """The clock moves only while the thread waits for work that the device has queued."""
+        def queue(seconds):
+            fake.current_stream().pending.append(lambda: passed.append(seconds))
+
+        def slow_copy(route, flat, memory, start=bus._start_copy):
+            queue(copy_time if route.to_host and len(memory) > 1000 else 0)
+            return start(route, flat, memory)
+
+        passed = []
+        clock = mock.Mock(wraps=time, monotonic=lambda: sum(passed))
+        model = nn.ParameterList([torch.zeros(8000)]).to(DEVICE)
+        with contextlib.ExitStack() as stack:
+            for module in (bus, membership):
+                stack.enter_context(mock.patch.object(module, "time", clock))
+            stack.enter_context(mock.patch.object(bus, "_start_copy", slow_copy))
+            inner = SGD(model.parameters())
+            optimizer = stack.enter_context(join(model, inner, **plan))
+            inner.register_step_post_hook(lambda *_: queue(batch_time))
+            for _ in range(12):
+                model[0].grad = torch.ones_like(model[0])
+                queue(batch_time)
+                optimizer.step()
+            fake.current_stream().complete()
+            return optimizer.metrics()["waiting_fraction"]
+
+    def test_a_device_that_computes_is_training(self):
+        for mode, plan in PLANS.items():
+            with self.subTest(mode):
+                self.assertEqual(self.fraction(plan, batch_time=1, copy_time=0), 0)
+
+    def test_a_device_that_copies_for_an_average_is_not(self):
+        self.assertGreater(self.fraction(PLANS["outer"], batch_time=1, copy_time=100), 0.9)
 
 
 class BadBatches(OptimizerRuns):

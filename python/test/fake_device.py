@@ -41,6 +41,7 @@ class _Stream:
     def __init__(self):
         self.pending = collections.deque()
         self.completed = 0
+        self.is_awaited = False  # and has got no work since
 
     def complete(self, until=math.inf):
         while self.pending and self.completed < until:
@@ -60,7 +61,9 @@ class Event:
         return self._stream.completed >= self._copies
 
     def synchronize(self):
-        traffic()["waits"] += 1
+        """Waits with no work queued between them stall the thread once."""
+        traffic()["waits"] += not self._stream.is_awaited
+        self._stream.is_awaited = True
         self._stream.complete(self._copies)
 
 
@@ -115,6 +118,7 @@ def _to_host(value):
 
 
 def _copy(target, source, non_blocking=False):
+    current_stream().is_awaited = False
     crosses = _is_fake(target) != _is_fake(source)
     if crosses and not non_blocking:
         _wait()
@@ -132,6 +136,7 @@ def _compute(operation, *arguments, **options):
     name = operation.overloadpacket.__name__
     if operation.is_view or name in ("set_", "_reshape_alias"):
         return operation.redispatch(_HOST_KERNELS, *arguments, **options)
+    current_stream().is_awaited = False
     if name in _WAITING:
         _wait()
     on_host = tree_map(_to_host, (arguments, options))

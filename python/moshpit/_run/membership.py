@@ -45,6 +45,7 @@ class Membership:
         self.is_complete = False  # this peer has the model that the run ended with
         self.saved_loop = b""
         self._settings = settings
+        self._bus = model._bus
         self._saver: Optional[Saver] = None
         self._checkpoint_every = checkpoint_every
         me = weakref.proxy(self)  # the garbage collector cannot see through a Trainer
@@ -90,11 +91,11 @@ class Membership:
         if (loss := watch.take_loss()) is not None:
             self._loss = loss
         began = self._monitor.waits_since = time.monotonic()
-        self._relay.computing = 0.0
+        trained = self._bus.training_time
         if self._loss is None:
             self.peer.publish_progress(self.trainer.local_steps() + 1, 0.0)
         reports = self.trainer.after_batch(samples, self._loss)
-        self._waited += time.monotonic() - began - self._relay.computing
+        self._waited += time.monotonic() - began - (self._bus.training_time - trained)
         self._monitor.waits_since = None
         self._note(reports)
         if (loss := watch.take_loss()) is not None:

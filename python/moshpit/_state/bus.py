@@ -6,8 +6,10 @@ sending blocks only while the ring is full.
 """
 
 import collections
+import contextlib
 import itertools
-from collections.abc import Iterable
+import time
+from collections.abc import Iterable, Iterator
 from typing import Any, Callable, NamedTuple
 
 import torch
@@ -34,6 +36,7 @@ class _Copy(NamedTuple):
     device: torch.device
     event: Any  # None if the backend has none
     arrivals: _Items
+    is_mark: bool = False  # it copies nothing, and only follows the kernels of training
 
 
 class Bus:
@@ -43,11 +46,13 @@ class Bus:
     """
 
     def __init__(self) -> None:
+        self.training_time = 0.0  # seconds; see training()
         self._copy_bytes = 4 * FLAT_SIZE
         self._ring = StagingRing(_COPIES_IN_RING * self._copy_bytes)
         self._waiting: dict[_Route, _Items] = {}
         self._sizes: collections.Counter[_Route] = collections.Counter()
         self._in_flight: collections.deque[_Copy] = collections.deque()
+        self._until_mark = 0  # how many of those reach up to the latest mark
 
     def read(self, tensor: Tensor, receiver: Receiver) -> None:
         """By the end of wait(), the receiver gets the values on the CPU, as they were at send().
@@ -79,6 +84,16 @@ class Bus:
         self.send()
         if any(copy.arrivals for copy in self._in_flight):
             self._complete(len(self._in_flight))
+
+    @contextlib.contextmanager
+    def training(self, devices: Iterable[torch.device]) -> Iterator[None]:
+        """Adds to training_time the block, and later waits for what was queued until its end."""
+        before, began = self.training_time, time.monotonic()
+        yield
+        self.training_time = before + time.monotonic() - began
+        self._in_flight.extend(_Copy(one, _recorded_event(one), [], is_mark=True)
+                               for one in devices if one.type != "cpu")
+        self._until_mark = len(self._in_flight)
 
     def _add(self, route: _Route, tensor: Tensor, receiver: Receiver) -> None:
         size = tensor.numel() * tensor.element_size()
@@ -125,15 +140,22 @@ class Bus:
 
     def _complete(self, count: int) -> None:
         """Waits for at least this many of the oldest copies, and delivers them."""
-        if self._in_flight[0].event is None:
-            count = len(self._in_flight)  # such a device can only be waited for as a whole
-        _wait_for(list(itertools.islice(self._in_flight, count)))
+        training = min(count, self._until_mark)
+        if self._in_flight[0].event is None:  # such a device can only be waited for as a whole
+            count = len(self._in_flight)
+            training = count if training else 0
+        copies, began = list(itertools.islice(self._in_flight, count)), time.monotonic()
+        _wait_for(copies[:training])
+        self.training_time += time.monotonic() - began
+        _wait_for(copies[training:])
         for _ in range(count):
             self._deliver_oldest()
 
     def _deliver_oldest(self) -> None:
         copy = self._in_flight.popleft()
-        self._ring.release_oldest()
+        self._until_mark = max(self._until_mark - 1, 0)
+        if not copy.is_mark:
+            self._ring.release_oldest()
         _deliver(copy.arrivals)
 
 

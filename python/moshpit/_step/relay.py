@@ -1,6 +1,5 @@
 """Relay: the model as the Trainer of an Optimizer sees it. It passes each call on to all ranks."""
 
-import time
 import types
 from typing import Any, Callable
 
@@ -13,7 +12,6 @@ class Relay:
     def __init__(self, model: SteppedModel, ranks: Ranks, current_step: Callable[[], int],
                  leave: Callable[[], None]) -> None:
         """current_step() includes the step that the Trainer is asking for."""
-        self.computing = 0.0  # seconds in the optimizer, which are no waiting
         self._model = model
         self._ranks = ranks
         self._current_step = current_step
@@ -85,10 +83,8 @@ class Relay:
         self._call("_fit_to_run", types.SimpleNamespace(**fields))  # a RunPlan cannot be pickled
 
     def _compute(self, method: str, *arguments: object) -> Any:
-        began = time.monotonic()
-        result = self._call(method, *arguments)
-        self.computing += time.monotonic() - began
-        return result
+        with self._model._bus.training(self._model.devices):
+            return self._call(method, *arguments)
 
     def _call(self, method: str, *arguments: object) -> Any:
         try:
