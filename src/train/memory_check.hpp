@@ -3,16 +3,12 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
+#include "base/machine.hpp"
 #include "moshpit/result.hpp"
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
-
-// The main memory and swap that this process may use, in bytes: the machine's, or less if a
-// container or a job has a limit. 0 if the system does not tell. `root` holds proc/ and sys/.
-std::uint64_t machine_memory(const std::string& root = "");
 
 // In bytes: what every Trainer of the run allocates.
 std::uint64_t least_memory_bytes(const RunPlan& plan, std::uint64_t parameters);

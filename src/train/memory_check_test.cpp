@@ -1,7 +1,5 @@
 #include "train/memory_check.hpp"
 
-#include <filesystem>
-#include <fstream>
 #include <gtest/gtest.h>
 #include <optional>
 #include <string>
@@ -43,21 +41,15 @@ TEST(LargeModels, AMachineThatIsTooSmallIsToldTheFigures) {
   EXPECT_GT(machine_memory(), 0U);
 }
 
-TEST(LargeModels, TheLimitOfAContainerOrAJobCounts) {
-  const std::filesystem::path root = testing::TempDir() + "moshpit-memory-limits";
-  const auto write = [&](const char* file, const char* text) {
-    std::filesystem::create_directories((root / file).parent_path());
-    std::ofstream(root / file) << text;
-    return machine_memory(root);
-  };
-  std::filesystem::remove_all(root);
-  EXPECT_EQ(write("proc/meminfo", "MemTotal: 100 kB\nSwapTotal: 1 kB\n"), 103'424U);
-  EXPECT_EQ(write("proc/self/cgroup", "4:memory:/job\n0::/job/step\n"), 103'424U);
-  EXPECT_EQ(write("sys/fs/cgroup/job/step/memory.max", "max\n"), 103'424U);
-  EXPECT_EQ(write("sys/fs/cgroup/job/memory.max", "9000\n"), 10'024U);
-  EXPECT_EQ(write("sys/fs/cgroup/memory.max", "8000\n"), 9'024U);
-  EXPECT_EQ(write("sys/fs/cgroup/memory/job/memory.limit_in_bytes", "7000\n"), 8'024U);
-  std::filesystem::remove_all(root);
+// script/size measures 9 to 10 bytes a parameter at this size.
+TEST(LargeModels, AutoModeAsksForAboutWhatItUses) {
+  constexpr std::uint64_t parameters = 124'000'000;
+  RunPlan plan;
+  plan.mode = TrainingMode::automatic;
+  plan.elements = plan.changes = parameters;
+  plan.fragments = 8;
+  EXPECT_TRUE(check_memory(plan, parameters, 8 * parameters));
+  EXPECT_FALSE(check_memory(plan, parameters, 9 * parameters));
 }
 
 }  // namespace
