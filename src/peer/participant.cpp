@@ -93,9 +93,10 @@ Task<Result<void>> Participant::join(Application application, Time deadline) {
 Task<> Participant::take_place(Time deadline) {
   averager_->learn_clock(averager_->steps_over());
   averager_->take_place(place_);
-  const Time rest =
-      std::min(deadline, network_.loop().now() +
-                             (averager_->steps_begun() == 0 ? placing_takes : placing_takes_later));
+  const bool has_one_cell = plan_->mode == TrainingMode::automatic && plan_->grid.dimensions() == 1;
+  const bool is_contested = averager_->steps_begun() == 0 && !has_one_cell;
+  const Time rest = std::min(
+      deadline, network_.loop().now() + (is_contested ? placing_takes : placing_takes_later));
   co_await averager_->placed(rest);
 }
 

@@ -83,7 +83,14 @@ void TrainingPeer::adopt(RunState downloaded) {
 // Whose download outlasts the run has a state of before its end, and the others have the last one.
 // While they still give two earlier ones, they do not offer that yet (transfer/donor.cpp).
 Result<RunState> TrainingPeer::download(Duration timeout) {
-  Result<RunState> state = download_once(timeout, training_.state(attachments_.read()));
+  const std::span<const float> attached = attachments_.read();
+  const auto write = [&](std::span<float> own) {
+    auto next = own.begin();
+    training_.read_state([&](auto values) { next = std::ranges::copy(values, next).out; });
+    std::ranges::copy(attached, next);
+  };
+  Result<RunState> state =
+      download_once(timeout, Values::written(peer_.plan().elements + attached.size(), {}, write));
   const std::uint64_t last = peer_.plan().steps;
   while (state && last > 0 && peer_.newest_step() >= last && !training_.is_final(*state)) {
     Result<RunState> newer = download_once(timeout, state->values);

@@ -47,6 +47,7 @@ class WrappedOptimizer:
         self.has_codes = False  # 8-bit state, whose mean is not the code of the mean
         self.surveyed: dict[str, Entry] = {}  # all state by name, also if it cannot be saved
         self._is_storable = True
+        self._surveyed_in: object = None
         self._seen = {name: (one, placement_of(one)) for name, one in trained.items()}
         for member in members_of(inner):
             closure = inspect.signature(type(member).step).parameters.get("closure")
@@ -112,6 +113,19 @@ class WrappedOptimizer:
 
     def survey(self, trained: dict[str, Tensor]) -> list[Entry]:
         """Returns the layout of the state that can be saved. The optimizer stays as it was."""
+        if self._situation(trained) != self._surveyed_in:
+            self._survey(trained)
+            self._surveyed_in = self._situation(trained)
+        return list(self.surveyed.values()) if self._is_storable else []
+
+    def _situation(self, trained: dict[str, Tensor]) -> object:
+        """What a survey depends on. One takes as long as a first step."""
+        return ([(name, id(one), one.shape, placement_of(one), list(self.inner.state.get(one, ())))
+                 for name, one in trained.items()],
+                [(list(map(id, group["params"])), repr({**group, "params": None}))
+                 for group in self.inner.param_groups])
+
+    def _survey(self, trained: dict[str, Tensor]) -> None:
         self._stateless.clear()
         new = [one for one in trained.values() if not self.inner.state.get(one)]
         state = self.state(trained)
@@ -120,7 +134,6 @@ class WrappedOptimizer:
             for parameter in new:
                 self.inner.state.pop(parameter, None)
         self.surveyed = {name: entry_for(OPTIMIZER, name, one) for name, one in state.items()}
-        return list(self.surveyed.values()) if self._is_storable else []
 
     def store_numbers(self, trained: dict[str, Tensor], state: dict[str, Tensor]) -> None:
         """For a Python number, such as a step count, state() has returned only a copy."""
@@ -214,9 +227,14 @@ class WrappedOptimizer:
         for parameter in gradients:
             parameter.grad = None
         sparse = needing_sparse_gradients(self.inner)
-        for parameter in new:
-            is_sparse = parameter in sparse
-            parameter.grad = _sparse_zeros(parameter) if is_sparse else torch.zeros_like(parameter)
+        # Other optimizers may keep a gradient as their state.
+        shares = type(self.inner).__module__.startswith("torch.optim.")
+        zeros: dict[object, Tensor] = {}
+        for one in new:
+            kind = (one.shape, placement_of(one)) if shares and is_plain(one) else id(one)
+            if kind not in zeros:
+                zeros[kind] = _sparse_zeros(one) if one in sparse else torch.zeros_like(one)
+            one.grad = zeros[kind]
         for group in groups:
             group["weight_decay"] = 0
         try:
