@@ -14,6 +14,7 @@ import moshpit
 import torch
 import torch.distributed as dist
 from moshpit._state import second_moments
+from moshpit._state.optimizer_state import WrappedOptimizer
 from moshpit._state.shards import gathered
 from optimizer_runs import OptimizerRuns, batch_of, small_model, step, weights
 from peer_threads import join
@@ -116,6 +117,19 @@ class Summary(OptimizerRuns):
         for model in models:
             write(train(model, 1), 1.0)
             self.assertEqual(len(read(model)), 0)
+
+    def test_long_vectors_are_left_out_if_they_are_most_of_the_model(self):
+        shapes = {"bias": (3,), "flat": (70_000,)}
+        self.assertEqual(len(read(peer(module=module_of(shapes)))), 3)
+        larger = module_of({**shapes, "matrix": (300, 300)})
+        self.assertEqual(len(read(peer(module=larger))), 70_603)
+
+    def test_one_trial_step_at_the_start_shows_the_state(self):
+        plain = WrappedOptimizer.step_along_zeros
+        with mock.patch.object(WrappedOptimizer, "step_along_zeros", autospec=True,
+                               side_effect=plain) as counted:
+            peer()
+        self.assertEqual(counted.call_count, 1)
 
     def test_write_scales_rows_and_columns_to_the_mean(self):
         cases = [(torch.float32, 2**20), (torch.float32, 5), (torch.bfloat16, 30)]

@@ -30,6 +30,7 @@ from moshpit._state.tensors import assign, is_dense, is_on_host, is_plain
 _Number = Union[float, Tensor]  # a tensor if reading it would wait for a device
 
 _BLOCK = 2**20  # values that are worked on at a time, which bounds the temporary memory
+_LONG_SUMMARY = 2**16  # values of one tensor
 _CREATED_AT_ONCE = 2**24  # values whose state one step creates; it needs gradients for them
 # In learning rates. The mean lacks the gradients since the read, but the first moment has them, so
 # the first gradient of a rare token would be divided by eps. A peer that alone has a class among
@@ -43,7 +44,7 @@ class SecondMoments:
     def __init__(self, optimizer: WrappedOptimizer, bus: Bus, entries: Iterable[Entry],
                  trained: dict[str, Tensor]) -> None:
         self._optimizer, self._bus = optimizer, bus
-        lengths = {entry.name: _length_of(entry.shape) for entry in entries}
+        lengths = _affordable_lengths(list(entries))
         if not any(self._has_moments(name, trained[name], group)
                    for name, group in self._groups(trained).items()):
             lengths = {}
@@ -222,6 +223,14 @@ def _widened(tensor: Tensor) -> Tensor:
 def _number(value: Any) -> _Number:
     is_on_device = isinstance(value, Tensor) and not is_on_host(value)
     return value.reshape(()) if is_on_device else float(value)
+
+
+def _affordable_lengths(entries: list[Entry]) -> dict[str, int]:
+    """If long vectors make up most of a model, sending theirs would stop the averages for long."""
+    lengths = {entry.name: _length_of(entry.shape) for entry in entries}
+    if 2 * sum(lengths.values()) <= sum(entry.length for entry in entries):
+        return lengths
+    return {name: length for name, length in lengths.items() if length <= _LONG_SUMMARY}
 
 
 def _length_of(shape: tuple[int, ...]) -> int:
