@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "moshpit/result.hpp"
@@ -35,6 +36,18 @@ struct DeviceCallbacks {
   // Returns the bad ones among the batches that were deferred since the last call. In collective
   // mode it writes the weighted mean of the others into `gradients`.
   std::function<BadBatches()> settle_batches;
+};
+
+// Kernels with which a GPU packs and applies the changes of auto mode itself. The Python package
+// has them; their messages are internal, and may change with any release. Each `part` is a fragment
+// of `parameters`, or empty for a trial on made-up weights.
+struct DevicePacker {
+  // Waits for the device. False if it has given up for good, as it must if it is not trusted.
+  std::function<bool(bool is_trusted)> prepare;
+  // Copies the part to the device as the fragment's base. An empty message frees that.
+  std::function<void(std::span<const float> part, std::string_view message)> load;
+  // Returns nothing if it could not make the pass, and has changed nothing.
+  std::function<std::string(std::span<const float> part, std::string_view message)> pass;
 };
 
 // A short summary of the second moments by which an optimizer such as Adam divides, for example the
@@ -124,6 +137,7 @@ struct TrainedModel {
   // Like parameters_in_place, but also for 16-bit and strided tensors. If both are set, this one
   // is used. Optional.
   std::function<std::vector<TensorView>()> tensors_in_place = {};
+  std::optional<DevicePacker> packer = {};  // requires `device`
 };
 
 // A plan for this model with what fits the mode: the lengths of its vectors, and how long local

@@ -114,7 +114,7 @@ TEST(AutoProgress, WorkThatComesWithoutWeightAfterAFailedStepStaysInTheWeights) 
 
 // Applying and packing the 16,384 values takes 0.1 s, which is half of a local step.
 TEST(AutoProgress, CpuTimeSetsThePeriodOnFastLinks) {
-  AutoFleet fleet({.steps = 1000, .network = {.latency_max = 1ms}, .time_of_a_value = 3us});
+  AutoFleet fleet({.steps = 1000, .network = {.latency_max = 1ms}, .time_of_a_value = 9us});
   fleet.run_for(10s);
   const std::uint64_t before = fleet.peer(0).auto_training().local_steps();
   fleet.run_for(100 * FleetOptions::local_step);

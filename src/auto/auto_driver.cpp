@@ -81,7 +81,12 @@ void AutoDriver::settle_step(Result<StepOutcome> outcome) {
   StepReport report = outcome->report;
   const Duration computing = beginning_ + settling_;
   settling_ = host_.measure(AutoHost::Side::averaging, [&] {
-    host_.beside_training([&] { training_.prepare_end_of_turn(*outcome); });
+    bool has_free_core = false;
+    host_.beside_training([&] {
+      has_free_core = host_.has_free_core();
+      training_.prepare_end_of_turn(*outcome);
+    });
+    training_.meter().set_has_free_core(has_free_core);
     training_.end_turn(*std::move(outcome), computing);
     const bool was_loaded = training_.take_up_arrival(host_.run().now);
     if (was_loaded || report.step > 0) host_.state_changed(report, was_loaded);

@@ -32,6 +32,8 @@ class AutoHost {
   virtual Duration measure(Side side, const std::function<void()>& work) = 0;
   // Does work of the averaging side, and may let the training side run meanwhile.
   virtual void beside_training(const std::function<void()>& work) { work(); }
+  // Whether a core is idle, beside the caller's.
+  virtual bool has_free_core() { return false; }
   // AutoDriver::advance() has something to do.
   virtual void wake_averaging_side() = 0;
 

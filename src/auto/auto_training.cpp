@@ -1,7 +1,5 @@
 #include "auto/auto_training.hpp"
 
-#include <chrono>
-
 #include "train/step_effect.hpp"
 
 namespace moshpit {
@@ -77,6 +75,7 @@ void AutoTraining::exchange_with(const LocalWeights::Orders& orders) {
   }
   if (is_closed_) local_.discard();
   passed_ += local_.exchange(orders);
+  meter().set_packs_on_device(local_.packs_on_device());
 }
 
 void AutoTraining::hand_over_all(Time now) {
@@ -168,11 +167,6 @@ bool AutoTraining::take_up_arrival(Time now) {
   return true;
 }
 
-Duration AutoTraining::wait_before_closing() const {
-  const std::optional<Tempo>& agreed = timetable_.agreed();
-  return std::chrono::milliseconds(100) + from_seconds(agreed ? 2 * agreed->costs.local_step : 0);
-}
-
 // --- the end ---
 
 bool AutoTraining::has_agreed_on_end() const {
@@ -191,12 +185,14 @@ void AutoTraining::prepare_closing() {
   is_closed_ = true;
 }
 
-// A peer that has made no step lately still has weight, for what packing has left in its weights.
+// Only packed steps count. A peer without any still has weight, for what packing has left behind.
 std::optional<StepRequest> AutoTraining::begin_closing(Run run) {
   if (steps_begun() >= last_closing_step(plan_)) return std::nullopt;
   if (!is_closing(plan_, std::max(steps_begun(), run.newest_step))) replica_.closing_begins();
   const std::uint64_t step = std::max({steps_begun() + 1, run.newest_step, plan_.steps});
-  const auto steps = static_cast<double>(turns_.steps_unsent(fragment_at(plan_, step)));
+  const std::uint32_t fragment = fragment_at(plan_, step);
+  const auto steps =
+      static_cast<double>(turns_.steps_unsent(fragment) - local_.changes()[fragment].steps_ahead());
   const bool others_began = run.newest_step > steps_begun() && step != plan_.steps;
   StepRequest request =
       turns_.begin({step, others_began, timetable_.latest_batch() * std::max(1.0, steps)});
@@ -241,12 +237,14 @@ RunState AutoTraining::run_state(std::uint64_t step, std::vector<Values> parts) 
 
 void AutoTraining::load_state(std::span<const float> state, std::uint64_t step, Standing standing,
                               double work) {
+  std::ranges::for_each(local_.changes(), &OwnChange::release_anchor);
   replica_.load(state, step, standing, {&work, 1});
   turns_.anchors_loaded(false);
   local_.buffers().replace(state.subspan(plan_.changes));
 }
 
 void AutoTraining::load(const RunState& state, bool keeps_work) {
+  if (!keeps_work) std::ranges::for_each(local_.changes(), &OwnChange::release_anchor);
   const bool has_all = state.work_by_fragment.size() == plan_.fragments;
   replica_.load(state.values, state.step, Standing::level,
                 has_all ? std::span(state.work_by_fragment) : std::span(&state.work, 1));

@@ -68,7 +68,7 @@ class AutoTraining {
   // False if there is none to load.
   bool take_up_arrival(Time now);
   // How long this side lets the training side come to the closing steps, before it makes them.
-  Duration wait_before_closing() const;
+  Duration wait_before_closing() const { return timetable_.wait_before_closing(); }
 
   // --- either side ---
 
@@ -81,7 +81,7 @@ class AutoTraining {
   Attachments attachments();
   const Timetable& timetable() const { return timetable_; }
   CostMeter& meter() { return timetable_.meter(); }
-  std::optional<Cadence> cadence() const { return timetable_.cadence(); }
+  std::optional<Cadence> cadence() const { return timetable_.observed_cadence(); }
   std::uint64_t local_steps() const { return timetable_.local_steps(); }
   std::uint64_t local_steps_given() const { return timetable_.local_steps_given(); }
   double gain(std::uint32_t fragment) const { return turns_.rule(fragment).gain(); }

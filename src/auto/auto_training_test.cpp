@@ -92,6 +92,15 @@ TEST_F(TrainingWithAPartner, TheClosingStepsGetTheWorkOfALastAverageThatFailed) 
   EXPECT_NEAR(closing.values[0], 1, 0.02);
 }
 
+// With their weight, its change of zero would shorten the other peers' last changes.
+TEST_F(TrainingWithAPartner, StepsThatWereNotPackedHaveNoWeightInTheLastAverage) {
+  training.start();
+  for (int step = 0; step < 10; ++step) training.add_batch(samples, {});
+  training.prepare_closing();
+  const auto last = training.begin_closing({training.plan().steps, false, {}});
+  EXPECT_EQ(last.value_or(StepRequest()).weight, samples);
+}
+
 // Another peer may still begin the step early, and old work would be all that this one gives.
 TEST_F(TrainingWithAPartner, PackedWorkStaysFreshWhenItsTurnIsPutOff) {
   train();
@@ -106,6 +115,20 @@ TEST_F(TrainingWithAPartner, PackedWorkStaysFreshWhenItsTurnIsPutOff) {
     training.exchange({});
   }
   EXPECT_GE(training.begin({}).submission->provenance.gauges[update_gauge].now.scale, 15);
+}
+
+// The peers' costs may ask for a much longer period than `overlap` lets them have.
+TEST_F(TrainingWithAPartner, TheReportedPeriodIsTheOneThatTheTurnsHad) {
+  for (int turn = 0; turn < 4; ++turn) {
+    train();
+    StepOutcome outcome = outcome_of(training.begin({.now = Time(turn * from_seconds(10))}), true);
+    Review review = *outcome.review;
+    review.provenance.tempo =
+        Tempo{.costs = {.local_step = 0.1, .copying = 7, .has_company = true}};
+    outcome.review = std::make_shared<const Review>(std::move(review));
+    training.end_turn(std::move(outcome), {});
+  }
+  EXPECT_NEAR(training.cadence().value_or(Cadence()).period_in_steps(), 100, 1e-6);
 }
 
 // The other side of a partition may have made many more steps.

@@ -15,6 +15,7 @@
 #include "auto/auto_checkpoint.hpp"
 #include "auto/auto_driver.hpp"
 #include "base/bytes.hpp"
+#include "base/machine.hpp"
 #include "loop/real_loop.hpp"
 #include "peer/bell.hpp"
 #include "train/checkpoint_notes.hpp"
@@ -90,10 +91,8 @@ class BackgroundWork final : public TrainerWork, private AutoHost {
 
   RunSeen run() override { return link_->run(); }
   Duration measure(Side side, const std::function<void()>& work) override;
-  void beside_training(const std::function<void()>& work) override {
-    const Released released(mutex_);
-    work();
-  }
+  void beside_training(const std::function<void()>& work) override;
+  bool has_free_core() override { return free_cores() > 0; }
   void wake_averaging_side() override { peer().step_bell().ring(); }
   void begin_step(StepRequest request) override {
     steps_.push_back(peer().average(std::move(request)));
@@ -106,12 +105,15 @@ class BackgroundWork final : public TrainerWork, private AutoHost {
   TrainedModel model_;  // with callbacks that know nothing of the mutex
   std::mutex mutex_;
   std::condition_variable settled_;
+  std::condition_variable_any passed_;
+  bool device_is_passing_ = false;  // so the averaging side must not run, although it has the mutex
   std::optional<AutoTraining> auto_;
   std::optional<TrainingPeer> link_;
   std::optional<AutoDriver> driver_;
   std::deque<StepHandle> steps_;  // under way, oldest first
   Duration fetching_{0};          // in the current exchange
   Duration storing_{0};
+  Duration awaiting_batch_{0};
   Duration latest_storing_{0};
   std::optional<Result<StepReport>> closed_;
   bool stops_ = false;
@@ -133,8 +135,19 @@ BackgroundWork::BackgroundWork(Peer& member, TrainedModel model)
   }
   if (auto& device = model.device) {
     release_during(device->defer_batch);
-    release_during(device->settle_batches, &fetching_);
-    release_during(device->blend, &storing_);
+    release_during(device->settle_batches, &awaiting_batch_);
+  }
+  if (auto& packer = model.packer) {
+    release_during(packer->prepare, &awaiting_batch_);
+    release_during(packer->load);
+    release_during(packer->pass);
+    packer->pass = [this, released = std::move(packer->pass)](auto part, auto message) {
+      device_is_passing_ = true;
+      std::string answer = released(part, message);
+      device_is_passing_ = false;
+      passed_.notify_all();
+      return answer;
+    };
   }
   const Lock lock(mutex_);
   auto_.emplace(member.plan(), std::move(model), member.snapshot().step,
@@ -192,13 +205,13 @@ void BackgroundWork::exchange() {
 // A fetch from a GPU first waits for the batch, which is no cost of averaging. A store follows a
 // fetch, so it shows what a copy takes; there are up to two fetches for each store.
 Duration BackgroundWork::measure(Side side, const std::function<void()>& work) {
-  if (side == Side::training) fetching_ = storing_ = Duration{0};
+  if (side == Side::training) fetching_ = storing_ = awaiting_batch_ = Duration{0};
   const Time began = RealLoop::now();
   work();
   Duration took = RealLoop::now() - began;
   if (side == Side::averaging) return took;
   if (storing_ > Duration{0}) latest_storing_ = storing_;
-  took -= std::max(Duration{0}, fetching_ - 2 * latest_storing_);
+  took -= awaiting_batch_ + std::max(Duration{0}, fetching_ - 2 * latest_storing_);
   clock().add(TimeUse::copying, took);
   return took;
 }
@@ -289,9 +302,16 @@ void BackgroundWork::average_until_stopped() {
     settled_.notify_all();
     if (stops_ && steps_.empty()) return;
     const Duration left = wait.until ? *wait.until - RealLoop::since_boot() : longest_sleep;
-    const Released released(mutex_);
-    peer().step_bell().wait_for(std::min(left, longest_sleep));
+    beside_training([&] { peer().step_bell().wait_for(std::min(left, longest_sleep)); });
   }
+}
+
+void BackgroundWork::beside_training(const std::function<void()>& work) {
+  {
+    const Released released(mutex_);
+    work();
+  }
+  passed_.wait(mutex_, [this] { return !device_is_passing_; });
 }
 
 std::optional<Result<StepOutcome>> BackgroundWork::take_outcome() {

@@ -20,6 +20,7 @@ double sending_time(double round, double round_trip) {
 
 void CostMeter::local_step_ended(Time now) {
   if (latest_local_step_) local_steps_.add(seconds(now - *latest_local_step_));
+  longest_local_step_ = std::max(longest_local_step_, now - latest_local_step_.value_or(now));
   latest_local_step_ = now;
 }
 
@@ -57,7 +58,7 @@ void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
     bytes += moved;
     computing += round.phases.codec + round.phases.sum;
   }
-  computing_.add(fragments_ * seconds(computing));
+  computing_.add(has_free_core_ ? 0 : fragments_ * seconds(computing));
   if (bytes == 0) return;
   // A slower round on a grid shows the link of another member, which reports that itself.
   double sending = per_byte * bytes;
@@ -77,7 +78,8 @@ Costs CostMeter::costs() const {
           .computing = computing_.median(),
           .latency = latency_.median(),
           .sending = sending_.median(),
-          .bytes = bytes_.median()};
+          .bytes = bytes_.median(),
+          .packs_on_device = packs_on_device_};
 }
 
 }  // namespace moshpit

@@ -23,9 +23,13 @@ class CostMeter {
   void step_ended(const StepOutcome& outcome, Duration computing);
   // The members whose links it has measured may have left.
   void forget_group();
+  void set_packs_on_device(bool packs) { packs_on_device_ = packs; }
+  // Work on such a core takes nothing from training, and only counts in the time of its step.
+  void set_has_free_core(bool has) { has_free_core_ = has; }
 
   Costs costs() const;
   Duration local_step() const { return from_seconds(local_steps_.median()); }
+  Duration longest_local_step() const { return longest_local_step_; }  // with any pause
   Duration averaging_step() const { return from_seconds(steps_.median()); }
 
  private:
@@ -37,8 +41,11 @@ class CostMeter {
   void follow_group(const RoundReport& round);
 
   double fragments_;
+  bool packs_on_device_ = false;
+  bool has_free_core_ = false;
   std::size_t members_ = 0;
   std::optional<Time> latest_local_step_;
+  Duration longest_local_step_{0};
   Duration copied_{0};  // since copying_ last got a value
   double handed_over_ = 0;
   RecentValues local_steps_{few};

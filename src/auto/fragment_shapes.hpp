@@ -1,6 +1,7 @@
 // FragmentShapes: where the fragments of an auto run lie in the parameters, and their chunks. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -33,5 +34,16 @@ class FragmentShapes {
   std::vector<Range> ranges_;
   std::vector<std::vector<ChunkShape>> chunks_;
 };
+
+// Ranges of chunks that one thread takes at a time. A small fragment is one batch, and each batch of
+// a larger one begins at a multiple of 1,024 values.
+inline std::vector<Range> batches_of(std::span<const ChunkShape> chunks) {
+  constexpr std::size_t size = 64;
+  std::vector<Range> batches;
+  for (std::size_t first = 0; first < chunks.size(); first += size) {
+    batches.push_back({first, std::min(first + size, chunks.size())});
+  }
+  return batches;
+}
 
 }  // namespace moshpit

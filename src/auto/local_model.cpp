@@ -22,7 +22,7 @@ LocalModel::LocalModel(const FragmentShapes& shapes, TrainedModel model)
 std::vector<Values> LocalModel::first_anchors() const {
   std::vector<Values> anchors;
   anchors.reserve(changes_.size());
-  for (const OwnChange& change : changes_) anchors.push_back(change.base());
+  for (const OwnChange& change : changes_) anchors.push_back(change.anchor());
   return anchors;
 }
 

@@ -25,6 +25,7 @@ class LocalModel {
   LocalModel& operator=(const LocalModel&) = delete;
 
   const TrainedModel& model() const { return model_; }
+  bool packs_on_device() const { return weights_.packs_on_device(); }
   // The weights as they were at the beginning, until the first exchange.
   std::vector<Values> first_anchors() const;
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "auto/host_pass.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -26,12 +28,11 @@ WeightMemory LocalWeights::in_place() const {
 }
 
 std::vector<Values> LocalWeights::read() const {
-  std::vector<Values> copies;
+  std::vector<Values> copies(shapes_.count());
+  const WeightMemory memory = in_place();
   for (std::uint32_t i = 0; i < shapes_.count(); ++i) {
-    if (i == 0 || model_.fetches_ranges) model_.fetch(part(i, i));
-    const auto own = model_.parameters.subspan(shapes_.range(i).begin, shapes_.range(i).size());
-    copies.push_back(Values::written(
-        own.size(), {}, [&](std::span<float> copy) { std::ranges::copy(own, copy.begin()); }));
+    if (memory.empty() && (i == 0 || model_.fetches_ranges)) model_.fetch(part(i, i));
+    copies[i] = (memory.empty() ? copy_ : memory).copy(shapes_.range(i));
   }
   return copies;
 }
@@ -61,10 +62,9 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
     const PassOrder order = orders[i].value_or(PassOrder());
     if (!memory.empty()) {
       pass_over(changes[i], memory, order);
-    } else if (model_.device && order.kind == PassOrder::Kind::apply) {
-      apply_on_device(changes[i], i, *model_.device);
-    } else {
+    } else if (!device_.pass(i, changes[i], order)) {
       pass_by_copy(changes, orders, i, i);
+      device_.host_has_passed(i, changes[i], order);
     }
   }
   return std::exchange(passed_, 0);
@@ -72,9 +72,10 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
 
 bool LocalWeights::pass_over(OwnChange& change, const WeightMemory& memory,
                              const PassOrder& order) {
-  const bool has_changed = change.pass(memory, order);
-  if (has_changed) passed_ += change.base().size();
-  if (order.kind != PassOrder::Kind::apply) passed_ += change.base().size();
+  const bool has_changed = change.has_news();
+  change.end_pass(order, pass_on_host(change.begin_pass(order), memory));
+  if (has_changed) passed_ += change.anchor().size();
+  if (order.kind != PassOrder::Kind::apply) passed_ += change.anchor().size();
   return has_changed;
 }
 
@@ -89,16 +90,6 @@ void LocalWeights::pass_by_copy(std::span<OwnChange> changes, const Orders& orde
     if (order) has_changed = pass_over(changes[i], copy_, *order) || has_changed;
   }
   if (has_changed) model_.store(values);
-}
-
-// This needs neither a read nor a wait, but cannot see what the peer has undone (update_rule.hpp).
-void LocalWeights::apply_on_device(OwnChange& change, std::uint32_t fragment,
-                                   const DeviceCallbacks& device) {
-  if (model_.has_failed()) return;
-  const std::span<float> values = part(fragment, fragment);
-  const float kept = change.is_discarded() ? 0 : 1;
-  std::ranges::fill(values, 0.0F);
-  if (pass_over(change, copy_, {.is_over_zeros = true})) device.blend(values, kept);
 }
 
 }  // namespace moshpit

@@ -10,8 +10,10 @@
 #include <span>
 #include <vector>
 
+#include "auto/device_passes.hpp"
 #include "auto/fragment_shapes.hpp"
 #include "auto/own_change.hpp"
+#include "auto/weight_memory.hpp"
 #include "moshpit/trained_model.hpp"
 
 namespace moshpit {
@@ -30,6 +32,7 @@ class LocalWeights {
   void write(std::span<const float> weights) const;
   // Returns over how many values it has passed, once for applying and once for packing.
   std::size_t pass(std::span<OwnChange> changes, const Orders& orders);
+  bool packs_on_device() const { return device_.is_in_use(); }
 
  private:
   std::span<float> part(std::uint32_t first, std::uint32_t last) const;
@@ -37,11 +40,11 @@ class LocalWeights {
   bool pass_over(OwnChange& change, const WeightMemory& memory, const PassOrder& order);
   void pass_by_copy(std::span<OwnChange> changes, const Orders& orders, std::uint32_t first,
                     std::uint32_t last);
-  void apply_on_device(OwnChange& change, std::uint32_t fragment, const DeviceCallbacks& device);
 
   const FragmentShapes& shapes_;
   const TrainedModel& model_;
   WeightMemory copy_ = WeightMemory::of_floats({model_.parameters});
+  DevicePasses device_{shapes_, model_};
   std::size_t passed_ = 0;
 };
 

@@ -7,21 +7,15 @@
 namespace moshpit {
 namespace {
 
-TEST(LocalWeights, ADeviceIsPulledTowardsTheMeanWithoutBeingRead) {
+TEST(LocalWeights, ThePullOfADeviceShrinksByWhatItHasUndone) {
   constexpr std::size_t size = 512;
   std::vector<float> on_host(size);
   std::vector<float> on_device(size, 108);
-  int reads = 0;
   TrainedModel model;
   model.parameters = on_host;
-  model.fetch = [&](auto) {
-    ++reads;
-    std::ranges::copy(on_device, on_host.begin());
-  };
+  model.fetch = [&](auto) { std::ranges::copy(on_device, on_host.begin()); };
   model.store = [&](auto) { on_device = on_host; };
-  model.device.emplace().blend = [&](std::span<const float> part, float kept) {
-    for (std::size_t i = 0; i < size; ++i) on_device[i] = kept * on_device[i] + part[i];
-  };
+  model.device.emplace();
   RunPlan plan;
   plan.changes = size;
   const FragmentShapes shapes(plan);
@@ -30,10 +24,9 @@ TEST(LocalWeights, ADeviceIsPulledTowardsTheMeanWithoutBeingRead) {
 
   weights.pass({&change, 1}, {PassOrder{PassOrder::Kind::pack, Codec::int8}});
   change.step_ended(std::vector<float>(size, 102), change.take_work().value().change, {0.5, 0});
-  reads = 0;
+  std::ranges::fill(on_device, 104.0F);
   weights.pass({&change, 1}, {PassOrder()});
-  EXPECT_NEAR(on_device[0], 105, 0.1);
-  EXPECT_EQ(reads, 0);
+  EXPECT_NEAR(on_device[0], 102.5, 0.1);
 }
 
 }  // namespace

@@ -12,8 +12,8 @@
 #include <span>
 #include <vector>
 
+#include "auto/pass.hpp"
 #include "auto/update_rule.hpp"
-#include "auto/weight_memory.hpp"
 #include "base/fragments.hpp"
 #include "base/random.hpp"
 #include "base/stride.hpp"
@@ -31,16 +31,6 @@ struct PackedWork {
   bool is_partial = false;  // it lacks what was under way when it was packed
 };
 
-// What a pass does after it has applied the averages.
-struct PassOrder {
-  enum class Kind : std::uint8_t { apply, measure, pack };
-  Kind kind = Kind::apply;
-  Codec codec = Codec::int1;
-  std::uint32_t seed = 0;
-  bool copies_weights = false;
-  bool is_over_zeros = false;  // in place of the weights, to learn what to add to them
-};
-
 class OwnChange {
  public:
   // The weights are still to be read. Requires: the chunks outlive this object.
@@ -54,9 +44,11 @@ class OwnChange {
   void step_failed();
   // It has moved the anchor by its mean. `taken` has the chunks of the work that are in that mean,
   // and empty others.
-  void step_ended(Values anchor, Packed taken, Merge merge);
+  void step_ended(Values anchor, Packed taken, Merge merge, const Packed& mean = {});
   // The anchor was replaced, and the local work stays on top of it.
   void anchor_jumped(Values anchor);
+  // Lets go of its memory. Requires: anchor_jumped() and discard() follow at once.
+  void release_anchor() { base_ = anchor_ = {}; }
   // The anchor is now PackedWork::weights, so the weights stay as they are.
   void anchor_caught_up(Values anchor);
   // The next pass sets the weights to the anchor. Returns the local steps that this undoes.
@@ -66,13 +58,14 @@ class OwnChange {
 
   void local_step_ended() { ++steps_ahead_; }
   void take_back_steps(std::uint64_t count) { steps_ahead_ -= std::min(steps_ahead_, count); }
-  // Returns whether it has changed the weights.
-  bool pass(const WeightMemory& weights, const PassOrder& order);
+  // The averaging side must not run between these two. A pass that has changed nothing need not end.
+  Pass begin_pass(const PassOrder& order);
+  void end_pass(const PassOrder& order, PassResult result);
   // The weights have been set to something that the anchor lacks.
   void continue_work();
 
   bool is_discarded() const { return is_discarded_; }
-  bool has_news() const { return is_discarded_ || base_.data() != anchor_.data(); }
+  bool has_news() const { return is_discarded_ || means_ > 0 || base_.data() != anchor_.data(); }
   // The local steps since the latest pack, and those in the waiting work.
   std::uint64_t steps_ahead() const { return steps_ahead_; }
   std::uint64_t steps_waiting() const { return steps_waiting_; }
@@ -80,33 +73,27 @@ class OwnChange {
   bool has_work_in(Codec codec) const;
   // Of the change, at the latest pass that looked at it.
   double norm() const { return norm_; }
-  // The anchor that the weights have followed so far.
-  const Values& base() const { return base_; }
+  const Values& anchor() const { return anchor_; }
+  // Whether a device has a copy of the anchor that the weights have followed so far. A pass that
+  // moves the weights ends that, until it is said again.
+  bool device_has_anchor() const { return device_has_anchor_; }
+  void device_got_anchor() { device_has_anchor_ = true; }
 
  private:
-  struct Taken {
-    Packed work;
-    double pull = 1;
-  };
-
   void move_anchor(Values anchor);
-  void apply(std::size_t chunk, std::span<float> own, const PassOrder& order,
-             std::span<float> room);
-  void read_change(std::size_t chunk, std::span<const float> own, std::span<float> change) const;
-  void pack_chunk(std::size_t chunk, std::span<float> change, const PassOrder& order,
-                  PackedWork& work) const;
-  void end_pass(const WeightMemory& weights, const PassOrder& order, PackedWork work);
 
   Range range_;
   std::span<const ChunkShape> chunks_;
   Values anchor_;
-  Values base_;
+  Values base_;  // where the kept means lead from the anchor that the weights have followed
   std::optional<PackedWork> waiting_;
   Packed under_way_;
   // Of the means that the weights lack.
-  std::vector<Taken> taken_;
+  std::vector<TakenWork> taken_;
   Merge merges_{0, 0};  // their sum
-  double means_ = 0;
+  std::size_t means_ = 0;
+  std::vector<Packed> kept_means_;
+  bool device_has_anchor_ = false;
   bool has_jumped_ = false;
   bool is_discarded_ = false;
   ChangeSketch explained_{};        // the part of weights - base that is no fresh work

@@ -2,11 +2,16 @@
 
 #include <gtest/gtest.h>
 
+#include "auto/host_pass.hpp"
 #include "base/norms.hpp"
 #include "base/random.hpp"
 
 namespace moshpit {
 namespace {
+
+void pass_over(OwnChange& change, const WeightMemory& weights, const PassOrder& order) {
+  change.end_pass(order, pass_on_host(change.begin_pass(order), weights));
+}
 
 class OwnChangeTest : public ::testing::Test {
  protected:
@@ -18,8 +23,8 @@ class OwnChangeTest : public ::testing::Test {
   }
   void pass(PassOrder::Kind kind) {
     const std::span all(weights);
-    change.pass(WeightMemory::of_floats({all.first(100), all.subspan(100)}),
-                {kind, Codec::int1, ++seed});
+    pass_over(change, WeightMemory::of_floats({all.first(100), all.subspan(100)}),
+              {kind, Codec::int1, ++seed});
   }
   PackedWork send() {
     pass(PassOrder::Kind::pack);
@@ -45,11 +50,11 @@ class OwnChangeTest : public ::testing::Test {
   float pull_after(LateMean values) {
     OwnChange late({0, size}, shapes, std::vector<float>(size));
     std::ranges::fill(weights, values.sent);
-    late.pass(WeightMemory::of_floats({weights}), {PassOrder::Kind::pack, Codec::int8});
+    pass_over(late, WeightMemory::of_floats({weights}), {PassOrder::Kind::pack, Codec::int8});
     const PackedWork work = late.take_work().value();
     std::ranges::fill(weights, values.now);
     late.step_ended(std::vector(size, values.mean), work.change, {0.5, 0});
-    late.pass(WeightMemory::of_floats({weights}), {});
+    pass_over(late, WeightMemory::of_floats({weights}), {});
     return weights[0] - values.now;
   }
 

@@ -3,13 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "auto/anchor_writer.hpp"
 #include "base/norms.hpp"
+#include "base/parallel.hpp"
 #include "base/shared_draft.hpp"
 
 namespace moshpit {
 namespace {
 
-// The training side holds a former anchor until its next pass, so the latest one is seldom free.
+// The offer to late peers, or a training side that pauses, may still hold the latest former anchor.
 constexpr std::size_t most_spare_anchors = 2;
 
 }  // namespace
@@ -43,21 +45,17 @@ void Replica::keep(Part& part, Values anchor, const Sketch& sketch) {
 void Replica::prepare_mean(std::uint32_t fragment, const Packed& mean) {
   const Values& old = anchor(fragment);
   Sketcher sketcher(old.size());
-  const auto write = [&](std::span<float> out) {
-    std::size_t sketched = 0;
-    for (std::size_t i = 0; i < mean.chunks.size(); ++i) {
-      const auto& [tensors, elements] = shapes_.chunks(fragment)[i];
-      const std::span<float> values = out.subspan(tensors.first, elements);
-      std::copy_n(&old[tensors.first], elements, values.begin());
-      const auto& [codec, bytes] = mean.chunks[i];
-      if (!bytes.empty()) add_packed(tensors, {codec, bytes.view(), 1}, values);
-      const std::size_t end = tensors.first + elements;
-      const std::size_t whole = end == out.size() ? end : end - end % Sketcher::block_size;
-      sketcher.add(out.subspan(sketched, whole - sketched));
-      sketched = whole;
-    }
-  };
-  Values moved = Values::written(old.size(), take_spare(old.size()), write);
+  std::vector<Sketch> sums((old.size() + Sketcher::block_size - 1) / Sketcher::block_size);
+  const std::span<const ChunkShape> chunks = shapes_.chunks(fragment);
+  const std::vector<Range> batches = batches_of(chunks);
+  Values moved = Values::written(old.size(), take_spare(old.size()), [&](std::span<float> out) {
+    in_parallel(batches.size(), [&](std::size_t batch) {
+      AnchorWriter writer(old, out, sketcher, sums);
+      for (std::size_t i = batches[batch].begin; i < batches[batch].end; ++i)
+        writer.add(chunks[i], mean.at(i));
+    });
+  });
+  for (const Sketch& one : sums) sketcher.add_sums(one);
   prepared_ = {old, &mean, std::move(moved), sketcher.sketch()};
 }
 
@@ -77,7 +75,9 @@ void Replica::advance_to(std::uint32_t fragment, Values anchor) {
 void Replica::replace(std::uint32_t fragment, std::span<const float> anchor) {
   const auto write = [&](std::span<float> out) { std::ranges::copy(anchor, out.begin()); };
   Part& part = parts_[fragment];
-  keep(part, Values::written(anchor.size(), take_spare(anchor.size()), write), sketch_of(anchor));
+  if (!same_bytes(std::as_bytes(anchor), std::as_bytes(std::span<const float>(part.anchor)))) {
+    keep(part, Values::written(anchor.size(), take_spare(anchor.size()), write), sketch_of(anchor));
+  }
   part.lineage.note_replica(part.sketch);
 }
 

@@ -54,6 +54,9 @@ bool Timetable::is_last(std::uint64_t position) const {
 // Packing late keeps a change fresh, but another peer may begin its step a little early. A fragment
 // that has missed its turn is packed at once, so that it cannot miss them all.
 FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
+  // Work for the last average is packed early only by a peer that may be too late for it.
+  const bool is_punctual = !is_outside && meter_.longest_local_step() < wait_before_closing();
+  if (is_punctual && saves_work() && !is_at_the_end()) return {};
   const Duration step = between_steps();
   const Time horizon = now + meter_.local_step() * 9 / 8 + period() / (4 * plan_.fragments);
   Time start = under_way_.empty() ? now : turns_[latest_fragment_].began + step;
@@ -114,10 +117,17 @@ bool Timetable::may_overlap(const RunSeen& run, std::uint64_t next) const {
          !is_last(position_ + margin + 1);
 }
 
+// Where CPU time sets the period, the turns are spread over it, so that no local step has to make
+// all passes.
 Time Timetable::earliest_turn(std::uint32_t fragment) const {
   const Turn& turn = turns_[fragment];
-  const bool is_overdue = local_steps_ - turn.local_steps >= plan_.overlap;
-  return is_overdue ? turn.began : turn.began + period();
+  if (local_steps_ - turn.local_steps >= plan_.overlap) return turn.began;
+  if (!has_company()) return turn.began + period();
+  const Costs costs = agreed_.value_or(Tempo()).costs;
+  const Duration idle = period() - std::max(from_seconds(costs.local_step), period_of_link(costs));
+  const std::uint32_t ahead = (fragment + plan_.fragments - latest_fragment_) % plan_.fragments;
+  return std::max(turn.began + period(),
+                  turns_[latest_fragment_].began + idle * ahead / plan_.fragments);
 }
 
 // The plan has one step for each fragment and optimizer step. More would end the run early.
@@ -148,6 +158,7 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   is_hurried_ = false;
   const OwnChange& change = changes_[fragment];
   const Turn turn{now, local_steps_, samples_until(now), change.steps_waiting()};
+  if (turns_[fragment].local_steps > 0) periods_.add(seconds(now - turns_[fragment].began));
   const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
   local_steps_given_ = std::max(local_steps_given_, local_steps_ - change.steps_ahead());
   return std::max(samples,
@@ -163,6 +174,10 @@ Tempo Timetable::tempo(std::uint32_t fragment, Time now) const {
 bool Timetable::saves_work() const {
   const double period = cadence().value_or(Cadence()).period_in_steps();
   return has_company() && saves_work_for_the_end(position_, last_position(plan_), period);
+}
+
+Duration Timetable::wait_before_closing() const {
+  return std::chrono::milliseconds(100) + from_seconds(agreed_ ? 2 * agreed_->costs.local_step : 0);
 }
 
 void Timetable::turn_ended(const StepOutcome& outcome, Duration computing) {
@@ -194,6 +209,16 @@ void Timetable::begin_after(std::uint64_t step) {
 
 std::optional<Cadence> Timetable::cadence() const {
   return agreed_ ? std::optional(cadence_for(agreed_->costs)) : std::nullopt;
+}
+
+std::optional<Cadence> Timetable::observed_cadence() const {
+  std::optional<Cadence> seen = cadence();
+  const double period = periods_.median();
+  if (!seen || period <= 0) return seen;
+  const double bytes = static_cast<double>(seen->bytes_per_second) * seconds(seen->period);
+  seen->bytes_per_second = static_cast<std::uint64_t>(bytes / period);
+  seen->period = from_seconds(period);
+  return seen;
 }
 
 }  // namespace moshpit

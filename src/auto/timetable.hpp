@@ -60,6 +60,7 @@ class Timetable {
   Tempo tempo(std::uint32_t fragment, Time now) const;
   // Whether that turn is to leave the work waiting, for the last average.
   bool saves_work() const;
+  Duration wait_before_closing() const;
   void turn_ended(const StepOutcome& outcome, Duration computing);
   // This peer has got the state of that step in another way. Its local work may be lost.
   void state_arrived(std::uint64_t step, bool keeps_work, Time now);
@@ -70,6 +71,8 @@ class Timetable {
   const std::optional<Tempo>& agreed() const { return agreed_; }
   bool has_company() const { return agreed_ && agreed_->costs.has_company; }
   std::optional<Cadence> cadence() const;
+  // The same with the period that the fragments have really had, which is the one to report.
+  std::optional<Cadence> observed_cadence() const;
   CostMeter& meter() { return meter_; }
 
   // --- the run's optimizer steps, which never fall ---
@@ -93,6 +96,7 @@ class Timetable {
   const RunPlan& plan_;
   std::span<const OwnChange> changes_;
   CostMeter meter_;
+  RecentValues periods_{15};
   std::vector<Turn> turns_;
   std::optional<Tempo> agreed_;  // in the latest step
   std::uint32_t latest_fragment_;

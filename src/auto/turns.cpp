@@ -81,7 +81,7 @@ StepRequest Turns::begin_change(Step& step) {
   Submission submission{inspect(step, {norm_of(step.given)}), replica_.anchor(fragment), buffers};
   submission.provenance.is_check = checks;
   submission.provenance.brings_state = checks || replica_.lineage(fragment).is_state_needed();
-  if (step.order.tempo && !step.order.saves_work) submission.noise_kept = noise_kept_by_owners;
+  if (step.order.tempo && !step.order.saves_work) submission.carry = parts_[fragment].rule.carry();
   submission.overlaps = is_under_way();
   std::optional<Tempo>& tempo = submission.provenance.tempo = step.order.tempo;
   submission.change =
@@ -110,8 +110,12 @@ StepRequest Turns::begin_state(Step& step) {
   };
   step.given =
       buffers.empty() ? anchor : Values::written(anchor.size() + buffers.size(), {}, write);
+  Part& part = parts_[step.fragment];
+  if (std::exchange(part.closed_with, step.given).data() != step.given.data()) {
+    part.content = checksum(std::as_bytes(std::span<const float>(step.given)));
+  }
   return {.values = step.given,
-          .content = checksum(std::as_bytes(std::span<const float>(step.given))),
+          .content = part.content,
           .submission = std::make_shared<const Submission>(std::move(submission)),
           .fragment = step.fragment};
 }
@@ -203,7 +207,8 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   const std::optional<Tempo>& tempo = review.provenance.tempo;
   const bool is_in_group = tempo && !review.is_outside && is_shared(outcome);
   has_met_others_ = true;
-  if (is_in_group) part.rule.observe(tempo->stride);
+  if (is_in_group)
+    part.rule.observe(tempo->stride, tempo->position, outcome.report.rounds.size() == 1);
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
   const bool is_merged = is_in_group && counts && !review.is_behind;
@@ -211,7 +216,7 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   if (step.work && had_weight)
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);
   change.step_ended(replica_.anchor(step.fragment), std::move(taken),
-                    is_merged ? part.rule.merge() : Merge());
+                    is_merged ? part.rule.merge() : Merge(), review.mean);
 }
 
 // The weights of a peer that has always been alone stay as they are, to the bit. So without a copy
@@ -226,7 +231,8 @@ void Turns::take_own_work(const Step& step) {
   parts_[step.fragment].steps_begun = 0;
   if (step.work->weights.empty()) {
     replica_.add_mean(step.fragment, step.work->change);
-    return change.step_ended(replica_.anchor(step.fragment), step.work->change, {});
+    return change.step_ended(replica_.anchor(step.fragment), step.work->change, {},
+                             step.work->change);
   }
   replica_.advance_to(step.fragment, step.work->weights);
   change.anchor_caught_up(step.work->weights);
@@ -264,6 +270,7 @@ void Turns::take_state(const Step& step, const StepOutcome& outcome) {
   if (!buffers.empty()) local_.buffers().replace(buffers);
   // If all members held the same, the outcome has the values that were given, in their place.
   if (replaced_nothing(outcome) || outcome.values.data() == step.given.data()) return;
+  parts_[step.fragment].closed_with = {};
   replica_.replace(step.fragment, outcome.values.part(0, parameters));
   local_.changes()[step.fragment].anchor_jumped(replica_.anchor(step.fragment));
 }

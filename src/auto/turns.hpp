@@ -63,6 +63,9 @@ class Turns {
     UpdateRule rule{};
     std::optional<Magnitude> update{};  // the latest one that was not zero
     std::uint64_t steps_begun = 0;  // local ones in steps that are under way, or came to nothing
+    // Most closing steps are given the same state again.
+    Values closed_with{};
+    std::uint64_t content = 0;
   };
   struct Step {
     Order order;

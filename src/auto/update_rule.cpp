@@ -20,6 +20,31 @@ constexpr double largest_gain = 4;
 constexpr double steps_of_a_stage = 12;
 // Noise alone gives the running mean of the cosines about this size.
 constexpr double straightness_by_chance = 0.03;
+// From this much beyond chance on, the fleet is plainly making progress.
+constexpr double straightness_of_progress = 0.1;
+// That is little more than a sketch's noise, so it is judged over so many times the trend's age.
+constexpr double trends_of_progress = 4;
+// Below this, the latest cosines alone show an oscillation.
+constexpr double straightness_of_oscillation = -0.15;
+// In steps of the run. Like a learning rate, a momentum that is high from the start does lasting harm.
+constexpr double steps_of_warm_up = 500;
+// In local steps. A shorter memory resonates with an optimizer's own momentum, as a larger lead
+// does, and a longer one keeps directions that are outdated.
+constexpr double steps_of_momentum = 40;
+// With a half, the owners and the optimizers together overshoot at long periods. With none, all
+// noise adds up wherever no gradient opposes it.
+constexpr double noise_kept_by_owners = 0.25;
+
+// Of a running mean over so many local steps, that a turn replaces.
+double share_of_a_turn(const Stride& group, double steps) {
+  return std::min(1.0, group.fastest_steps / (steps + group.fastest_steps / 2));
+}
+
+double progress_at(double straightness, double lasting_straightness) {
+  const double margin = std::min(lasting_straightness - straightness_by_chance,
+                                 straightness - straightness_of_oscillation);
+  return std::clamp(margin / straightness_of_progress, 0.0, 1.0);
+}
 
 double dot(const ChangeSketch& one, const ChangeSketch& other) {
   return std::inner_product(one.begin(), one.end(), other.begin(), 0.0, std::plus(),
@@ -36,7 +61,7 @@ double UpdateRule::RunningMean::add(double value, double turns) {
 Stride UpdateRule::report(const ChangeSketch& change, std::uint64_t steps) {
   const auto usual_steps = static_cast<float>(own_steps_.add(static_cast<double>(steps)));
   const auto length = static_cast<float>(std::sqrt(own_squares_.add(dot(change, change))));
-  if (std::isfinite(length)) return {change, usual_steps, usual_steps, length};
+  if (std::isfinite(length)) return {change, usual_steps, usual_steps, length, own_progress_};
   *this = {};
   return {};
 }
@@ -46,12 +71,11 @@ std::optional<double> UpdateRule::follow_direction(const Stride& group) {
   const double lengths = std::sqrt(dot(group.change, group.change) * dot(trend_[2], trend_[2]));
   std::optional<double> cosine;
   if (lengths > 0) cosine = dot(group.change, trend_[2]) / lengths;
-  const auto share =
-      static_cast<float>(group.fastest_steps / (steps_of_a_stage + group.fastest_steps / 2));
+  const auto share = static_cast<float>(share_of_a_turn(group, steps_of_a_stage));
   const ChangeSketch* input = &group.change;
   for (ChangeSketch& stage : trend_) {
     for (std::size_t i = 0; i < stage.size(); ++i) {
-      stage[i] = std::lerp(stage[i], (*input)[i], std::min(share, 1.0F));
+      stage[i] = std::lerp(stage[i], (*input)[i], share);
     }
     input = &stage;
   }
@@ -63,8 +87,9 @@ std::optional<double> UpdateRule::follow_direction(const Stride& group) {
 // many periods of one peer the mean is worth (AdaScale, Johnson et al. 2020). That part of the gain
 // is a higher learning rate, so its exponent is the root of the cosine with the trend: 0 around a
 // minimum and in any oscillation, and 1 on a straight path. At 0.25, as in noisy training that
-// still progresses, the mean gets one peer's length, as Adam's step on all batches would have.
-void UpdateRule::observe(const Stride& group) {
+// still progresses, the mean gets one peer's length, as Adam's step on all batches would have. The
+// owners' momentum is smooth, and may raise the exponent to 1 while progress lasts.
+void UpdateRule::observe(const Stride& group, std::uint64_t position, bool has_momentum) {
   if (group.steps <= 0) return;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
   const std::optional<double> cosine = follow_direction(group);
@@ -75,11 +100,32 @@ void UpdateRule::observe(const Stride& group) {
   const double shortfall = of_mean > 0 ? std::max(1.0, of_fastest / of_mean) : 1;  // squared
   const double for_speed = std::clamp<double>(group.fastest_steps / group.steps, 1, shortfall);
   const double for_noise = std::max(1.0, shortfall / (for_speed * for_speed));
+  const auto gain_with = [&](double trust) {
+    return std::min(largest_gain, for_speed * std::pow(for_noise, trust));
+  };
+  const double lasting =
+      lasting_straightness_.add(straightness, trends_of_progress * turns_of_trend);
+  own_progress_ = static_cast<float>(progress_at(straightness, lasting));
+  progress_ = group.progress;
+  renewal_ = share_of_a_turn(group, steps_of_momentum);
   const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
-  gain_ = std::min(largest_gain, for_speed * std::pow(for_noise, trust));
+  const double warmth = std::min(1.0, static_cast<double>(position) / steps_of_warm_up);
+  gain_of_lead_ = gain_with(has_momentum ? renewal_ * trust : trust);
+  gain_ = gain_with(has_momentum ? std::max(trust, warmth * progress_) : trust);
 }
 
-Merge UpdateRule::merge() const { return {pull_of_a_mean, 1 - 1 / gain_}; }
+// The owners' momentum reaches the weights only by the pull. After a long period, all of the way
+// would bring more rounding error than the peers' distance costs.
+Merge UpdateRule::merge() const {
+  return {std::lerp(pull_of_a_mean, 1.0, progress_ * (1 - renewal_ * renewal_)),
+          1 - 1 / gain_of_lead_};
+}
+
+Carry UpdateRule::carry() const {
+  return {.of_error = renewal_ * noise_kept_by_owners,
+          .of_sum = renewal_ * (1 / gain_of_lead_ - 1 / gain_),
+          .of_residual = 1 - renewal_};
+}
 
 // A mean arrives about a third of a period late, and correcting its errors takes another period.
 // Most of a short run still averages.

@@ -2,7 +2,7 @@
 // In a fragment's turn, with weights w that follow the peers' samples:
 //
 //   sent = pack(W - A)                                   each peer
-//   mean = pack(sum(w * sent) + e), e keeps the rest     the owner of each chunk
+//   mean = pack(sum(w * sent) + e), then e is renewed    the owner of each chunk
 //   A += mean;  W += pull * (mean - sent) + lead * mean  each peer
 //
 // 1. What packing leaves out of W - A stays in W. In a buffer of its own, the optimizer would not
@@ -17,11 +17,12 @@
 // 5. The lead makes up for a mean that is shorter than the fastest peer's change. It is sent with
 //    the next change, so it is Nesterov momentum that needs no memory. Where the local steps reach
 //    a minimum anyway they undo it, which keeps it stable where a higher learning rate is not.
+//    At short periods, e holds a momentum with a longer memory, which takes over the part for noise.
 // 6. A mean is late, so the pull shrinks by the share of `sent` that the peer has undone meanwhile.
 //    It would bring back a spike that is over. Otherwise all peers have the same pull, so that
 //    their rounding errors cancel. It is below 1, because all of the way at once could feed the
-//    oscillations of an optimizer's momentum. The rest stays in W - A for the next turn.
-//    A device that takes a mean without being read gets the whole pull.
+//    oscillations of an optimizer's momentum. The rest stays in W - A for the next turn. While
+//    short periods make progress, it grows towards 1.
 // 7. The last average is exact, so the ones just before it would only add errors that training has
 //    no time to correct. They take no work, and the owners drop their residuals, for which
 //    training has made up by then.
@@ -33,13 +34,10 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/packed.hpp"
 #include "base/stride.hpp"
 
 namespace moshpit {
-
-// With a half, both corrections overshoot at long periods. With none, all noise adds up wherever
-// no gradient opposes it.
-inline constexpr double noise_kept_by_owners = 0.25;
 
 // How a mean reaches the weights. The default is for a peer that had no weight in it.
 struct Merge {
@@ -51,10 +49,11 @@ class UpdateRule {
  public:
   // What this peer tells its group, after so many local steps have made that change.
   Stride report(const ChangeSketch& change, std::uint64_t steps);
-  // The group has averaged.
-  void observe(const Stride& group);
+  // The group has averaged at this position. On a grid its owners change, and keep no momentum.
+  void observe(const Stride& group, std::uint64_t position, bool has_momentum);
 
   Merge merge() const;
+  Carry carry() const;
   // How many times as far the fleet moves as it would with the plain mean.
   double gain() const { return gain_; }
 
@@ -75,7 +74,12 @@ class UpdateRule {
   RunningMean squares_of_mean_;
   std::array<ChangeSketch, 3> trend_{};  // each a running mean of the one before
   RunningMean straightness_;
+  RunningMean lasting_straightness_;
   double gain_ = 1;
+  double gain_of_lead_ = 1;  // the owners' momentum makes the rest
+  float own_progress_ = 0;   // as Stride::progress
+  double progress_ = 0;      // the group's
+  double renewal_ = 1;       // the share of the momentum that a turn replaces
 };
 
 // Whether a step at this position is to take no work. `period` is in steps.

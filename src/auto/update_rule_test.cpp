@@ -1,6 +1,7 @@
 #include "auto/update_rule.hpp"
 
 #include <cmath>
+#include <functional>
 #include <gtest/gtest.h>
 #include <vector>
 
@@ -15,9 +16,23 @@ struct RuleFleet {
   double drift = 1;
   double noise = 0;
   bool turns_back = false;  // in every other turn
+  bool has_momentum = true;
+  std::uint64_t position = 1000;
 
-  // The mean gain of the last turns.
-  double gain() const {
+  double gain() const { return mean_of(&UpdateRule::gain); }
+  double pull() const {
+    return mean_of([](const UpdateRule& rule) { return rule.merge().pull; });
+  }
+  // How far a steady change moves the fleet: the lead and the owners' momentum feed each mean back.
+  double steady_move() const {
+    return mean_of([](const UpdateRule& rule) {
+      const Carry carry = rule.carry();
+      return 1 / (1 - rule.merge().lead - carry.of_sum / (1 - carry.of_residual));
+    });
+  }
+
+  // Over the last turns.
+  double mean_of(const std::function<double(const UpdateRule&)>& figure) const {
     constexpr int turns = 100;
     std::vector<UpdateRule> rules(steps.size());
     Random random(1);
@@ -35,8 +50,8 @@ struct RuleFleet {
         }
         group.add(rules[peer].report(change, steps[peer]), count / all);
       }
-      rules[0].observe(group);
-      sum += turn < turns ? 0 : rules[0].gain();
+      for (UpdateRule& rule : rules) rule.observe(group, position, has_momentum);
+      sum += turn < turns ? 0 : figure(rules[0]);
     }
     return sum / turns;
   }
@@ -70,6 +85,46 @@ TEST(UpdateRule, ItBacksOffAroundAMinimumAndInAnOscillation) {
 
 TEST(UpdateRule, TheGainIsBounded) {
   EXPECT_NEAR((RuleFleet{.steps = std::vector<std::uint64_t>(64, 4), .noise = 6}.gain()), 4, 1e-3);
+}
+
+TEST(UpdateRule, TheLeadAndTheOwnersMomentumTogetherMakeTheGain) {
+  for (const std::uint64_t steps : {1, 4, 16, 100}) {
+    const RuleFleet fleet{.steps = std::vector(4, steps), .drift = 0.25, .noise = 2};
+    EXPECT_GT(fleet.gain(), 1.2);
+    EXPECT_NEAR(fleet.steady_move(), fleet.gain(), 1e-6);
+  }
+}
+
+TEST(UpdateRule, TheOwnersMomentumIsWarmedUp) {
+  RuleFleet fleet{.drift = 0.25, .noise = 2};
+  const double late = fleet.gain();
+  fleet.position = 10;
+  const double early = fleet.gain();
+  fleet.has_momentum = false;
+  EXPECT_EQ(early, fleet.gain());
+  EXPECT_GT(late, 1.2 * early);
+}
+
+TEST(UpdateRule, WithoutOwnersThatStayTheLeadMakesAllOfTheGain) {
+  const RuleFleet grid{.noise = 2, .has_momentum = false};
+  EXPECT_GT(grid.gain(), 1.2);
+  EXPECT_EQ(grid.mean_of([](const UpdateRule& rule) { return rule.carry().of_sum; }), 0);
+}
+
+TEST(UpdateRule, OnlyShortPeriodsOfProgressPullAllTheWay) {
+  EXPECT_GT(RuleFleet{.noise = 2}.pull(), 0.95);
+  EXPECT_EQ((RuleFleet{.steps = {100, 100, 100, 100}, .noise = 2}.pull()), 0.5);
+  EXPECT_EQ((RuleFleet{.noise = 2, .turns_back = true}.pull()), 0.5);
+}
+
+// Otherwise the peers' rounding errors would not cancel.
+TEST(UpdateRule, ANewcomerHasThePullOfTheOthers) {
+  const Stride group{{1}, 4, 4, 1, 0.8F};
+  UpdateRule member;
+  UpdateRule newcomer;
+  for (int turn = 0; turn < 20; ++turn) member.observe(group, 1000, true);
+  newcomer.observe(group, 1000, true);
+  EXPECT_EQ(newcomer.merge().pull, member.merge().pull);
 }
 
 TEST(UpdateRule, TheLastPeriodSavesItsWork) {

@@ -10,6 +10,7 @@
 #include "base/random.hpp"
 #include "base/wide_vectors.hpp"
 #include "codec/codec.hpp"
+#include "codec/look_ahead.hpp"
 
 namespace moshpit {
 namespace {
@@ -76,7 +77,23 @@ void copy_elements(const TensorView& tensor, std::size_t first, std::span<std::b
   copy_rows<sizeof(std::uint16_t)>(tensor, first, flat, way);
 }
 
+// The usual kind of 16-bit tensor has loops of its own. Null for others.
+std::uint16_t* contiguous_bf16(const TensorView& tensor) {
+  const bool is_such = tensor.type == Codec::bf16 && is_contiguous(tensor);
+  return is_such ? static_cast<std::uint16_t*>(tensor.data) : nullptr;
+}
+
+void widen_bf16(const std::uint16_t* halves, std::span<float> out) {
+  with_wide_vectors([=] {
+    for (std::size_t i = 0; i < out.size(); ++i)
+      out[i] = std::bit_cast<float>(std::uint32_t{halves[i]} << 16U);
+  });
+  constexpr std::size_t line = 64;
+  for (std::size_t i = 0; i < bytes_ahead; i += line) look_ahead(halves + out.size(), i);
+}
+
 void read_tensor(const TensorView& tensor, std::size_t first, std::span<float> out) {
+  if (const auto* halves = contiguous_bf16(tensor)) return widen_bf16(halves + first, out);
   if (is_contiguous(tensor)) {
     return decode(tensor.type, contiguous_bytes(tensor, first, out.size()), out.size(), 0, out);
   }
@@ -101,18 +118,31 @@ void write_halves(const TensorView& tensor, std::size_t first, std::span<const f
   if (encode(tensor.type, values, flat)) copy_elements(tensor, first, flat, CopyWay::scatter);
 }
 
-void round_at_random(std::span<float> values, Codec type, std::uint64_t draw) {
+// Calls store(index, the bits of the rounded float).
+template <class Store>
+void round_at_random(std::span<const float> values, Codec type, std::uint64_t draw, Store store) {
   // 2^16 over the golden ratio, so that neighbours get very different thresholds.
   constexpr std::uint32_t spread = 40503;
   const std::uint32_t dropped = type == Codec::bf16 ? 0xffff : 0x1fff;
   with_wide_vectors([=] {
     auto threshold = static_cast<std::uint32_t>(draw);
-    for (float& value : values) {
-      const std::uint32_t bits = std::bit_cast<std::uint32_t>(value) + (threshold & dropped);
-      value = std::bit_cast<float>(bits & ~dropped);
-      threshold += spread;
+    for (std::size_t i = 0; i < values.size(); ++i, threshold += spread) {
+      store(i, (std::bit_cast<std::uint32_t>(values[i]) + (threshold & dropped)) & ~dropped);
     }
   });
+}
+
+void write_at_random(const TensorView& tensor, std::size_t first, std::span<float> values,
+                     std::uint64_t draw) {
+  if (auto* const halves = contiguous_bf16(tensor)) {
+    return round_at_random(values, Codec::bf16, draw, [=](std::size_t i, std::uint32_t bits) {
+      halves[first + i] = static_cast<std::uint16_t>(bits >> 16U);
+    });
+  }
+  round_at_random(values, tensor.type, draw, [=](std::size_t i, std::uint32_t bits) {
+    values[i] = std::bit_cast<float>(bits);
+  });
+  write_halves(tensor, first, values);
 }
 
 }  // namespace
@@ -150,16 +180,23 @@ void WeightMemory::for_each_tensor(std::size_t first, std::span<float> values, V
   }
 }
 
+float* WeightMemory::floats_at(std::size_t first, std::size_t count) const {
+  const auto end = std::ranges::upper_bound(starts_, first);
+  const TensorView& one = tensors_[static_cast<std::size_t>(end - starts_.begin()) - 1];
+  if (one.type != Codec::fp32 || !is_contiguous(one) || first + count > *end) return nullptr;
+  return static_cast<float*>(one.data) + (first - end[-1]);
+}
+
 std::span<float> WeightMemory::read(std::size_t first, std::span<float> room) const {
-  std::span<float> values = room;
-  for_each_tensor(first, room, [&](const TensorView& one, std::size_t at, std::span<float> part) {
-    if (one.type == Codec::fp32 && is_contiguous(one) && part.size() == room.size()) {
-      values = {static_cast<float*>(one.data) + at, part.size()};
-    } else {
-      read_tensor(one, at, part);
-    }
+  if (float* const own = floats_at(first, room.size())) return {own, room.size()};
+  for_each_tensor(first, room, read_tensor);
+  return room;
+}
+
+Values WeightMemory::copy(Range range) const {
+  return Values::written(range.size(), {}, [&](std::span<float> out) {
+    for_each_tensor(range.begin, out, read_tensor);
   });
-  return values;
 }
 
 void WeightMemory::write(std::size_t first, std::span<float> values,
@@ -167,7 +204,7 @@ void WeightMemory::write(std::size_t first, std::span<float> values,
   Random random(seed.value_or(0));
   for_each_tensor(first, values, [&](const TensorView& one, std::size_t at, std::span<float> part) {
     if (one.type == Codec::fp32) return write_floats(one, at, part);
-    if (seed) round_at_random(part, one.type, random.next());
+    if (seed) return write_at_random(one, at, part, random.next());
     write_halves(one, at, part);
   });
 }

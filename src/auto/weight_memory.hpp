@@ -1,5 +1,5 @@
 // WeightMemory: a model's own tensors in main memory, as one vector of floats. A pass reads and
-// writes it a chunk at a time, so 16-bit and strided tensors are converted in the cache. Pure.
+// writes it a stretch at a time, so 16-bit and strided tensors are converted in the cache. Pure.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +8,9 @@
 #include <span>
 #include <vector>
 
+#include "base/fragments.hpp"
 #include "moshpit/trained_model.hpp"
+#include "moshpit/values.hpp"
 
 namespace moshpit {
 
@@ -19,9 +21,12 @@ class WeightMemory {
 
   bool empty() const { return tensors_.empty(); }
 
+  // Null unless these values lie there as consecutive floats. Requires: count > 0.
+  float* floats_at(std::size_t first, std::size_t count) const;
   // The room.size() values from `first` on: in their own memory if they lie there as consecutive
   // floats, and otherwise in the room.
   std::span<float> read(std::size_t first, std::span<float> room) const;
+  Values copy(Range range) const;
   // Takes back what read() gave, and may change it. With a seed, 16-bit tensors round up or down at
   // random, or small averages would be lost. Those that get a value that is not finite may keep
   // their old ones.

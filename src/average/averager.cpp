@@ -84,7 +84,7 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
   leave();
   report.duration = network_.loop().now() - began;
   if (travel.codec != Codec::fp32) travel.debts[request.fragment].take_back(vector);
-  travel.owner_residuals[request.fragment] = std::move(vector.owner_residuals);
+  if (vector.owner_residuals.empty()) travel.owner_residuals.erase(request.fragment);
   StepOutcome outcome = outcome_of(std::move(report), std::move(vector), reviewer);
   outcome.values_after_round = std::move(kept);
   co_return outcome;
@@ -155,11 +155,11 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
 // Only the members of a kept group own the same chunks in the next step.
 WeightedVector Averager::packed_vector(const StepRequest& request, Travel& travel) {
   WeightedVector vector = WeightedVector::of_packed(request.submission->change, request.weight);
-  const std::optional<double> noise_kept = request.submission->noise_kept;
-  if (keeps_group() && choice_.rounds() == 1 && noise_kept) {
-    vector.noise_kept = *noise_kept;
-    vector.owner_residuals = std::move(travel.owner_residuals[request.fragment]);
-    vector.owner_residuals.resize(vector.weights.size());
+  const std::optional<Carry> carry = request.submission->carry;
+  if (keeps_group() && choice_.rounds() == 1 && carry) {
+    vector.carry = *carry;
+    travel.owner_residuals[request.fragment].resize(vector.weights.size());
+    vector.owner_residuals = travel.owner_residuals[request.fragment];
   }
   return vector;
 }
@@ -226,7 +226,7 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
 Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& vector) {
   RoundReport alone;
   alone.ended = network_.loop().this_instant();
-  if (!group) vector.owner_residuals.clear();
+  if (!group) vector.owner_residuals = {};
   if (!group) co_return alone;
   const std::uint64_t content =
       std::exchange(content_, 0);  // of what comes now nobody has made one

@@ -1,6 +1,7 @@
 #include "base/costs.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 #include "base/codec_traits.hpp"
 
@@ -12,6 +13,8 @@ namespace {
 constexpr double share_of_link = 0.8;
 constexpr double share_of_training_thread = 0.12;
 constexpr double share_of_another_core = 0.3;
+// Each further local step in a period costs about this share of the fleet's progress.
+constexpr double lost_by_a_step = 0.01;
 // Seconds. Messages cost CPU time that is not measured, however small the model is.
 constexpr double least_period = 0.05;
 // An early average is worth more than a precise one, so more bits may take only this share.
@@ -28,23 +31,33 @@ PeriodBound tighter(PeriodBound one, PeriodBound other) {
   return other.seconds > one.seconds ? other : one;
 }
 
+double period_of_cpu(const Costs& costs) {
+  return std::max(costs.copying / share_of_training_thread,
+                  costs.computing / share_of_another_core);
+}
+
 PeriodBound bound_of_machines(const Costs& costs) {
-  const double busy =
-      std::max(costs.copying / share_of_training_thread, costs.computing / share_of_another_core);
-  const double cpu = std::max(least_period, costs.has_company ? busy : lone_thrift * busy);
+  const double busy = period_of_cpu(costs);
+  // Below this period, the passes would take more from training than fresher means give back.
+  const double balanced = std::sqrt(costs.copying * costs.local_step / lost_by_a_step);
+  const double cpu =
+      std::max({least_period, balanced, costs.has_company ? busy : lone_thrift * busy});
   return tighter({costs.local_step, CadenceLimit::local_steps}, {cpu, CadenceLimit::cpu});
 }
 
-Codec finest_within(const Costs& costs, double spare) {
+// More bits also take more CPU time.
+Codec finest_within(const Costs& costs, double spare, double share_for_sending) {
+  if (costs.packs_on_device) return Codec::int1;
+  const double for_a_bit = std::max(costs.sending / share_for_sending, period_of_cpu(costs));
   for (const Codec codec : {Codec::int4, Codec::int2}) {
-    if (costs.sending > 0 && costs.sending * bits_per_value(codec) <= spare) return codec;
+    if (costs.sending > 0 && for_a_bit * bits_per_value(codec) <= spare) return codec;
   }
   return Codec::int1;
 }
 
 Codec codec_for(const Costs& costs) {
-  return finest_within(
-      costs, share_for_precision * std::max(bound_of_machines(costs).seconds, costs.latency));
+  return finest_within(costs, std::max({least_period, costs.local_step, costs.latency}),
+                       share_for_precision);
 }
 
 PeriodBound bound_of_resources(const Costs& costs) {
@@ -63,7 +76,8 @@ Costs combined(const Costs& one, const Costs& other) {
           .latency = std::max(one.latency, other.latency),
           .sending = std::max(one.sending, other.sending),
           .bytes = std::max(one.bytes, other.bytes),
-          .has_company = one.has_company || other.has_company};
+          .has_company = one.has_company || other.has_company,
+          .packs_on_device = one.packs_on_device || other.packs_on_device};
 }
 
 Cadence cadence_for(const Costs& costs) {
@@ -84,7 +98,7 @@ Cadence cadence_for(const Costs& costs) {
 // Sending takes less than the delay, so the delay that it causes in turn is shorter.
 Codec codec_after(const Costs& costs, Duration since) {
   const double delay = seconds(since - cadence_for(costs).period);
-  return std::ranges::max(codec_for(costs), finest_within(costs, share_of_link * delay), {},
+  return std::ranges::max(codec_for(costs), finest_within(costs, delay, share_of_link), {},
                           bits_per_value);
 }
 

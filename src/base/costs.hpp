@@ -10,11 +10,12 @@ namespace moshpit {
 struct Costs {
   double local_step = 0;  // 0: unknown
   double copying = 0;     // on the training thread
-  double computing = 0;   // on other threads
+  double computing = 0;   // on other threads, if no core is free
   double latency = 0;     // in which the link is idle
   double sending = 0;     // for each bit that a value has; 0: unknown
   double bytes = 0;       // likewise
   bool has_company = false;
+  bool packs_on_device = false;  // whose kernels know only int1
 
   bool operator==(const Costs&) const = default;
 };

@@ -35,12 +35,25 @@ TEST(Costs, AChangeGetsMoreBitsAfterADelay) {
   EXPECT_EQ(codec_after(costs_at(100), from_seconds(4)), Codec::int4);
 }
 
+TEST(Costs, MoreBitsMustAlsoFitTheCpuAndTheDevices) {
+  EXPECT_EQ(cadence_for(combined(costs_at(10'000), {.copying = 0.01})).codec, Codec::int2);
+  EXPECT_EQ(cadence_for(combined(costs_at(10'000), {.copying = 0.1})).codec, Codec::int1);
+  EXPECT_EQ(cadence_for(combined(costs_at(10'000), {.packs_on_device = true})).codec, Codec::int1);
+}
+
+// Passes of 8 ms take 2 % of two steps, as much as a period of two steps loses.
+TEST(Costs, CheapPassesAreWeighedAgainstALongerPeriod) {
+  const Cadence cadence = cadence_for(combined(costs_at(10'000), {.copying = 0.008}));
+  EXPECT_EQ(cadence.limit, CadenceLimit::cpu);
+  EXPECT_NEAR(cadence.period_in_steps(), 2, 1e-6);
+}
+
 TEST(Costs, TheWorstCostOfAnyPeerCounts) {
-  const Costs busy{.local_step = 0.8, .copying = 0.12};
+  const Costs busy{.local_step = 0.8, .copying = 0.6};
   EXPECT_EQ(combined(costs_at(100), busy), combined(busy, combined({}, costs_at(100))));
   const Cadence cadence = cadence_for(combined(costs_at(100), busy));
   EXPECT_EQ(cadence.limit, CadenceLimit::cpu);
-  EXPECT_NEAR(cadence.period_in_steps(), 5, 1e-6);
+  EXPECT_NEAR(cadence.period_in_steps(), 25, 1e-6);
   const Costs far = combined(costs_at(100), {.latency = 1});
   EXPECT_EQ(cadence_for(far).limit, CadenceLimit::latency);
   EXPECT_EQ(shortest_period(far), shortest_period(costs_at(100)));

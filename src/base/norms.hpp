@@ -14,6 +14,9 @@ namespace moshpit {
 double norm_of(std::span<const float> values);
 // Requires: equal lengths.
 double distance_between(std::span<const float> one, std::span<const float> other);
+// The inner product of some thousand values. It is summed in single precision unless that
+// overflows, so products below 1e-45 count as zero. Requires: equal lengths.
+double quick_dot(std::span<const float> one, std::span<const float> other);
 
 // Sketches a vector piece by piece, while another pass has each piece in the cache.
 class Sketcher {
@@ -23,6 +26,9 @@ class Sketcher {
 
   explicit Sketcher(std::size_t length);
   void add(std::span<const float> values);
+  // add() for one block, in two parts, of which any thread may do the first.
+  Sketch sums_of(std::span<const float> block) const;
+  void add_sums(const Sketch& sums);
   const Sketch& sketch() const { return sketch_; }
 
  private:

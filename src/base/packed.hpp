@@ -20,6 +20,15 @@ struct Packed {
   std::vector<PackedChunk> chunks;  // as ChunkLayout(elements) cuts them
 
   bool empty() const { return chunks.empty(); }
+  PackedChunk at(std::size_t chunk) const { return empty() ? PackedChunk() : chunks[chunk]; }
+};
+
+// What the owner of a chunk carries over from one mean to the next. Its residual is added to the
+// sum of the contributions, and then becomes the total of these shares.
+struct Carry {
+  double of_error = 1;  // of rounding that sum
+  double of_sum = 0;
+  double of_residual = 0;
 };
 
 }  // namespace moshpit

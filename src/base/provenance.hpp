@@ -81,8 +81,8 @@ struct Submission {
   // Only in auto mode.
   Packed change{};   // instead of StepRequest::values
   Values moments{};  // a summary of the optimizer's second moments, now and then
-  // As Reduction::noise_kept, for the chunks that this peer owns. Nothing: it drops its residuals.
-  std::optional<double> noise_kept{};
+  // For the chunks that this peer owns. Nothing: it drops its residuals.
+  std::optional<Carry> carry{};
   bool overlaps = false;  // the previous step is not settled yet
 };
 

@@ -17,6 +17,9 @@ struct Stride {
   // Of the member that makes the most steps.
   float fastest_steps = 0;
   float fastest_length = 0;  // of its change in a usual turn
+  // 0 around a minimum and in an oscillation, up to 1. A group takes the weighted mean, because a
+  // member's own judgement depends on how long it has been there.
+  float progress = 0;
 
   // Adds a member that has this share of the group's weight.
   void add(const Stride& member, double share) {
@@ -24,6 +27,7 @@ struct Stride {
       change[i] += static_cast<float>(share * member.change[i]);
     }
     steps += static_cast<float>(share * member.steps);
+    progress += static_cast<float>(share * member.progress);
     if (member.fastest_steps <= fastest_steps) return;
     fastest_steps = member.fastest_steps;
     fastest_length = member.fastest_length;

@@ -3,20 +3,24 @@
 // moshpit_vectorise(). Any thread.
 #pragma once
 
-#include <cstring>
-
 namespace moshpit {
 
 // For sums, which the compiler would keep in memory if they were arrays.
 using EightFloats = float __attribute__((vector_size(32)));
-using FourDoubles = double __attribute__((vector_size(32)));
+
+// A typedef, because clang ignores a lower alignment in an alias.
+typedef EightFloats UnalignedFloats __attribute__((aligned(4)));  // NOLINT(modernize-use-using)
 
 // By reference, because the way to return such a vector depends on the instruction set.
-inline void load_into(EightFloats& lanes, const float* values) {
-  std::memcpy(&lanes, values, sizeof(lanes));
+inline const UnalignedFloats& eight_at(const float* values) {
+  return *reinterpret_cast<const UnalignedFloats*>(values);
 }
-inline void load_into(FourDoubles& lanes, const float* values) {
-  lanes = FourDoubles{values[0], values[1], values[2], values[3]};
+inline UnalignedFloats& eight_at(float* values) {
+  return *reinterpret_cast<UnalignedFloats*>(values);
+}
+
+inline float sum_of_lanes(const EightFloats& all) {
+  return ((all[0] + all[1]) + (all[2] + all[3])) + ((all[4] + all[5]) + (all[6] + all[7]));
 }
 
 #ifdef __x86_64__

@@ -38,15 +38,6 @@ struct Block {
   Plane outer{};
 };
 
-// For each byte of a plane, the factors that it stands for.
-constexpr std::array<Row, 256> factors_of_bytes(float if_set) {
-  std::array<Row, 256> table{};
-  for (std::size_t byte = 0; byte < table.size(); ++byte) {
-    for (std::size_t i = 0; i < columns; ++i) table[byte][i] = (byte >> i & 1U) != 0 ? if_set : 1;
-  }
-  return table;
-}
-alignas(sizeof(Row)) constexpr auto signs = factors_of_bytes(-1);
 alignas(sizeof(Row)) constexpr auto levels = factors_of_bytes(3);
 
 HWY_INLINE float total_of(const Row& row) {
@@ -106,7 +97,7 @@ HWY_INLINE float mark_above(float threshold, const float* values, Plane& plane) 
 // No level is zero. Zeros get pseudo-random signs, which cancel between peers and between steps.
 HWY_INLINE void mark_negative(const float* values, float seed, Plane& plane) {
   constexpr std::uint64_t golden_ratio = 0x9e3779b97f4a7c15;  // of Fibonacci hashing
-  const Row& coins = signs[std::bit_cast<std::uint32_t>(seed) * golden_ratio >> 56U];
+  const Row& coins = signs_of_bytes[std::bit_cast<std::uint32_t>(seed) * golden_ratio >> 56U];
   const Floats floats;
   const auto tiny = hn::Set(floats, std::numeric_limits<float>::min());
   for (std::size_t column = 0; column < columns; column += hn::Lanes(floats)) {
@@ -157,8 +148,7 @@ HWY_INLINE Block block_of(const float* values, std::size_t elements) {
           ? fit_rescaled<codec>(values, count, is_tiny ? shift : 1 / shift, block.outer)
           : fit<codec>(values, count, sums, block.outer);
   if (scale < std::numeric_limits<float>::min()) return {};  // one encoding for a block of zeros
-  const std::uint32_t nearest = (std::bit_cast<std::uint32_t>(scale) + 0x8000U) >> 16U;
-  block.scale = std::min(static_cast<std::uint16_t>(nearest), largest_few_bits_scale(codec));
+  store_few_bits_scale(codec, scale, &block.scale);
   if (elements < few_bits_block)
     block.negative[elements / columns] &= (1U << elements % columns) - 1;
   return block;
@@ -173,7 +163,7 @@ HWY_INLINE void expand(const Block& block, const float* minuend, float* out) {
     look_ahead(out + row * columns);
     for (std::size_t column = 0; column < columns; column += hn::Lanes(floats)) {
       const std::size_t i = row * columns + column;
-      auto value = hn::Mul(scale, hn::LoadU(floats, &signs[block.negative[row]][column]));
+      auto value = hn::Mul(scale, hn::LoadU(floats, &signs_of_bytes[block.negative[row]][column]));
       if (codec == Codec::int2) {
         value = hn::Mul(value, hn::LoadU(floats, &levels[block.outer[row]][column]));
       }

@@ -1,4 +1,4 @@
-// Prefetching for the kernels. Any thread, and private to codec/.
+// Prefetching for the kernels. Any thread.
 #pragma once
 
 #include <cstddef>
@@ -12,8 +12,8 @@ namespace moshpit {
 inline constexpr std::size_t bytes_ahead = 1024;
 
 // There need not be any memory ahead.
-[[gnu::always_inline]] inline void look_ahead(const void* place) {
-  const std::uintptr_t ahead = reinterpret_cast<std::uintptr_t>(place) + bytes_ahead;
+[[gnu::always_inline]] inline void look_ahead(const void* place, std::size_t bytes = bytes_ahead) {
+  const std::uintptr_t ahead = reinterpret_cast<std::uintptr_t>(place) + bytes;
   __builtin_prefetch(reinterpret_cast<const void*>(ahead));
 }
 

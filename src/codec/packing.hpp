@@ -14,15 +14,9 @@
 #include <vector>
 
 #include "base/packed.hpp"
-#include "codec/by_tensor.hpp"
+#include "codec/stretches.hpp"
 
 namespace moshpit {
-
-// Where a chunk lies among the tensors, and its length.
-struct ChunkShape {
-  ChunkTensors tensors;
-  std::size_t elements = 0;
-};
 
 // The chunks of one vector.
 std::vector<ChunkShape> chunk_shapes(std::size_t elements, std::span<const std::size_t> starts);
@@ -36,17 +30,18 @@ Packed packed_zeros(std::span<const ChunkShape> shapes, Codec codec);
 // Whether foreign bytes are a packed chunk of this shape. If so, they unpack to finite values.
 bool is_packed(const ChunkShape& shape, Codec codec, ByteView bytes);
 
-// values += factor * chunk. Requires: is_packed().
-void add_packed(ChunkTensors tensors, const WeightedChunk& chunk, std::span<float> values);
+// out = from + factor * chunk. `from` may be `out`, or empty for zeros. Requires: is_packed().
+void unpack(ChunkTensors tensors, const WeightedChunk& chunk, std::span<const float> from,
+            std::span<float> out);
+inline void add_packed(ChunkTensors tensors, const WeightedChunk& chunk, std::span<float> values) {
+  unpack(tensors, chunk, values, values);
+}
 
 struct Reduction {
   Codec codec = Codec::int1;
   std::uint32_t seed = 0;
-  // What earlier reductions have left out of this chunk, or nothing. It is added to the sum, and
-  // replaced by what this one leaves out.
-  std::vector<float>* residual = nullptr;
-  // The residual keeps this share of the noise that rounding adds.
-  double noise_kept = 1;
+  std::vector<float>* residual = nullptr;  // of this chunk, or nothing
+  Carry carry{};
 };
 
 // The packed sum of weight * chunk, scaled so that its rounding has no bias. A sum that is not

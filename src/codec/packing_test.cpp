@@ -47,6 +47,27 @@ TEST_P(Packing, GivesTheSameBitsAsThePlainestInstructions) {
   EXPECT_EQ(read_here, round_trip(values, Codec::int2));
 }
 
+// Replicas stay identical only if this holds for any values.
+TEST_P(Packing, OneBitIsTheSameWithAnyInstructions) {
+  constexpr std::size_t size = 2300;
+  const auto packed_and_applied = [] {
+    Bytes all;
+    for (const std::vector<float>& values : difficult_vectors(size)) {
+      const PackedChunk chunk = packed(values, Codec::int1);
+      std::vector<float> anchor = noise(size);
+      std::fill_n(anchor.begin(), size / 2, -0.0F);
+      add_packed({}, {chunk.codec, chunk.bytes.view(), 0.3}, anchor);
+      append(all, chunk.bytes.view());
+      append(all, std::as_bytes(std::span(anchor)));
+    }
+    return all;
+  };
+  const Bytes here = packed_and_applied();
+  hwy::SetSupportedTargetsForTest(0);
+  hwy::SetSupportedTargetsForTest(hwy::SupportedAndGeneratedTargets().back());
+  EXPECT_TRUE(same_bytes(here, packed_and_applied()));
+}
+
 MOSHPIT_ON_EVERY_TARGET(Packing);
 
 TEST(Pack, LeavesLessThanItWasGivenAtAnyLength) {
@@ -123,7 +144,7 @@ double error_of_many_reductions(std::vector<float>* residual, double noise_kept 
   std::vector<float> mean(values.size());
   for (std::uint32_t seed = 0; seed < count; ++seed) {
     const PackedChunk result =
-        reduce({{}, values.size()}, chunks, {Codec::int1, seed, residual, noise_kept});
+        reduce({{}, values.size()}, chunks, {Codec::int1, seed, residual, {noise_kept}});
     add_packed({}, {result.codec, result.bytes.view(), 1.0 / count}, mean);
   }
   return distance_between(mean, values) / norm_of(values);
@@ -151,6 +172,20 @@ TEST(Reduce, TheFirstMeanHasItsWholeLength) {
   const auto mean = unpacked(reduce(shape, chunks, {Codec::int1, 1, &residual}), shape);
   const double along = std::inner_product(mean.begin(), mean.end(), values.begin(), 0.0);
   EXPECT_NEAR(along / norm_of(values) / norm_of(values), 1, 0.02);
+}
+
+TEST(Reduce, MomentumLengthensASteadyMean) {
+  const std::vector<float> values = noise(512);
+  const PackedChunk given = packed(values, Codec::int8);
+  const std::array chunks{WeightedChunk{given.codec, given.bytes.view(), 1}};
+  const ChunkShape shape{{}, values.size()};
+  const Carry carry{.of_error = 0, .of_sum = 0.1, .of_residual = 0.8};
+  std::vector<float> residual;
+  PackedChunk mean;
+  for (std::uint32_t seed = 0; seed < 100; ++seed) {
+    mean = reduce(shape, chunks, {Codec::int8, seed, &residual, carry});
+  }
+  EXPECT_NEAR(norm_of(unpacked(mean, shape)) / norm_of(values), 2, 0.02);
 }
 
 TEST(Reduce, HasNoBiasWithoutAResidual) { EXPECT_LT(error_of_many_reductions(nullptr), 0.08); }

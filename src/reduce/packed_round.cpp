@@ -47,9 +47,9 @@ void PackedRound::reduce(const Collection& collection, ChunkHeader& header) {
   if (header.weight == 0) return;
   header.elements = static_cast<std::uint32_t>(layout_.size(chunk));
   for (WeightedChunk& one : all) one.weight /= total;
-  Reduction how{header.codec, vector_->rotation_seed + header.chunk, nullptr, vector_->noise_kept};
+  Reduction how{header.codec, vector_->rotation_seed + header.chunk, nullptr, vector_->carry};
   if (!vector_->owner_residuals.empty()) {
-    how.residual = &(residuals_[chunk] = vector_->owner_residuals[chunk]);
+    how.residual = &(residuals_[chunk] = std::exchange(vector_->owner_residuals[chunk], {}));
   }
   results_[chunk] = moshpit::reduce(shape_of(chunk), all, how);
 }

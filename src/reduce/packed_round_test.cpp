@@ -15,9 +15,7 @@ Member packed_member(float value, Codec codec, double weight) {
   for (const ChunkShape& shape : chunk_shapes(packed_length, {})) {
     change.chunks.push_back(pack({}, std::vector(shape.elements, value), codec, 1).value());
   }
-  Member member = WeightedVector::of_packed(std::move(change), weight);
-  member.owner_residuals.resize(member.weights.size());
-  return member;
+  return WeightedVector::of_packed(std::move(change), weight);
 }
 
 std::vector<float> mean_at(const RoundTable& table, std::size_t member) {
@@ -50,8 +48,10 @@ TEST(PackedRound, MembersWithDifferentCodecsGetOneMeanAlthoughAnOwnerDies) {
 TEST(PackedRound, TheResidualOfAnOwnerWithoutWeightIsAddedToTheMean) {
   Member owner = packed_member(9, Codec::int8, 0);
   Member other = packed_member(1, Codec::int8, 1);
-  std::ranges::fill(owner.owner_residuals, std::vector(256, 0.5F));
-  std::ranges::fill(other.owner_residuals, std::vector(256, 7.0F));
+  std::vector of_owner(owner.weights.size(), std::vector(256, 0.5F));
+  std::vector of_other(other.weights.size(), std::vector(256, 7.0F));
+  owner.owner_residuals = of_owner;
+  other.owner_residuals = of_other;
   RoundTable table({owner, other}, {true, false}, 1e6, Codec::int8);
   Random random(1);
   table.finish(random);

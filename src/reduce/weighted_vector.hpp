@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "base/packed.hpp"
@@ -32,10 +33,10 @@ struct WeightedVector {
   // Instead of values and residuals. A round replaces each chunk that it averages by the mean.
   Packed packed;
   std::uint32_t rotation_seed = 0;  // of those means; all members have the same one
-  // One a chunk: what packing has left out of the means that this member made. Without any, equal
-  // contributions give equal bytes at any member.
-  std::vector<std::vector<float>> owner_residuals;
-  double noise_kept = 1;  // as Reduction::noise_kept
+  // One a chunk: what is carried over from the means that this member made. Without any, equal
+  // contributions give equal bytes at any member. A round changes them in place.
+  std::span<std::vector<float>> owner_residuals;
+  Carry carry;
 
   WeightedVector() = default;
   std::size_t size() const { return packed.empty() ? values.size() : packed.elements; }

@@ -29,6 +29,7 @@ constexpr std::array sent_costs{&Costs::local_step, &Costs::copying, &Costs::com
 
 void write_tempo(const Tempo& tempo, wire::Tempo& message) {
   for (const auto cost : sent_costs) message.add_costs(static_cast<float>(tempo.costs.*cost));
+  message.set_packs_on_device(tempo.costs.packs_on_device);
   message.set_codec(static_cast<std::uint32_t>(tempo.codec));
   message.set_position(tempo.position);
   const Stride& stride = tempo.stride;
@@ -36,6 +37,7 @@ void write_tempo(const Tempo& tempo, wire::Tempo& message) {
   message.set_steps(stride.steps);
   message.set_fastest_steps(stride.fastest_steps);
   message.set_fastest_length(stride.fastest_length);
+  message.set_progress(stride.progress);
   message.set_moments(tempo.moments);
   message.set_lacks_moments(tempo.lacks_moments);
   message.set_delays_moments(tempo.delays_moments);
@@ -51,6 +53,7 @@ Stride read_stride(const wire::Tempo& message) {
     return {};
   }
   std::ranges::copy(message.change(), stride.change.begin());
+  stride.progress = is_amount(message.progress()) ? std::min(1.0F, message.progress()) : 0;
   return stride;
 }
 
@@ -63,7 +66,7 @@ std::optional<Tempo> read_tempo(const wire::Tempo& message) {
       !std::ranges::all_of(message.costs(), is_amount)) {
     return std::nullopt;
   }
-  Tempo tempo{.costs = {},
+  Tempo tempo{.costs = {.packs_on_device = message.packs_on_device()},
               .codec = *codec,
               .position = message.position(),
               .stride = read_stride(message),

@@ -1,0 +1,109 @@
+#include "auto/device_messages.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <vector>
+
+#include "auto/change_sketcher.hpp"
+#include "codec/block_rows.hpp"
+
+namespace moshpit {
+namespace {
+
+std::size_t in_whole_words(std::size_t bytes) { return (bytes + 7) / 8 * 8; }
+
+template <class Items>
+void append_array(std::string& message, const Items& items) {
+  const std::uint64_t size = std::span(items).size_bytes();
+  message.append(reinterpret_cast<const char*>(&size), sizeof(size));
+  if (size > 0) message.append(reinterpret_cast<const char*>(items.data()), size);
+  message.resize(in_whole_words(message.size()));
+}
+
+template <class Item>
+std::vector<Item> take_array(std::string_view& message) {
+  std::uint64_t size = 0;
+  message.remove_prefix(message.copy(reinterpret_cast<char*>(&size), sizeof(size)));
+  std::vector<Item> items(size / sizeof(Item));
+  message.copy(reinterpret_cast<char*>(items.data()), items.size() * sizeof(Item));
+  message = message.substr(in_whole_words(size));
+  return items;
+}
+
+}  // namespace
+
+std::string rows_message(std::span<const ChunkShape> chunks, std::span<const float> trial) {
+  std::vector<std::array<std::uint32_t, 4>> rows;
+  std::uint32_t bundle = 0;
+  const auto add_rows = [&](const Stretch& one, std::uint32_t chunk) {
+    for (std::size_t i = 0; i < one.blocks(); ++i) {
+      const std::size_t first = chunks[chunk].tensors.first + one.first + i * Rotation::block;
+      rows.push_back({static_cast<std::uint32_t>(one.size_of_block(i)), chunk, bundle,
+                      ChangeSketcher::draw_at(first)});
+    }
+  };
+  for (std::uint32_t chunk = 0; chunk < chunks.size(); ++chunk) {
+    const std::vector<Stretch> stretches = stretches_of(chunks[chunk]);
+    for (std::span<const Stretch> rest = stretches; !rest.empty(); ++bundle) {
+      for (const Stretch& one : take_bundle(rest)) add_rows(one, chunk);
+    }
+  }
+  std::string message;
+  append_array(message, rows);
+  append_array(message, trial);
+  return message;
+}
+
+bool suits_device(const PassOrder& order) {
+  return order.codec == Codec::int1 && !order.copies_weights;
+}
+
+bool suits_device(const Pass& pass) {
+  return suits_device(pass.order) && !pass.overwrites && pass.base.data() == pass.anchor.data() &&
+         is_int1(pass.under_way) && std::ranges::all_of(pass.means, is_int1) &&
+         std::ranges::all_of(pass.taken, is_int1, &TakenWork::work);
+}
+
+std::string pass_message(const Pass& pass) {
+  const bool packs = pass.order.kind == PassOrder::Kind::pack;
+  std::string message;
+  append_array(message, std::array{static_cast<double>(pass.order.kind),
+                                   static_cast<double>(pass.means.size()),
+                                   static_cast<double>(pass.taken.size()), pass.mean_pull,
+                                   pass.beyond, pass.beyond_per_share});
+  std::vector<RowBits> flips(packs ? pass.chunks.size() : 0);
+  for (std::uint32_t i = 0; i < flips.size(); ++i) flips[i] = flips_of(pass.order.seed + i);
+  append_array(message, flips);
+  const auto append_packed = [&](const Packed& packed, double factor) {
+    const RowsToUnpack rows = rows_to_unpack(pass.chunks, packed, static_cast<float>(factor));
+    append_array(message, rows.flips);
+    append_array(message, rows.scales);
+    append_array(message, rows.negative);
+    append_array(message, rows.masked);
+    append_array(message, rows.zeros);
+  };
+  for (const Packed& mean : pass.means) append_packed(mean, 1);
+  for (const auto& [work, pull] : pass.taken) append_packed(work, -pull);
+  if (packs && !pass.under_way.empty()) append_packed(pass.under_way, -1);
+  return message;
+}
+
+std::optional<PassResult> result_from(const Pass& pass, std::string_view answer) {
+  if (answer.empty()) return std::nullopt;
+  PassResult result{.squares = take_array<float>(answer).at(0)};
+  for (ChangeSketch* sketch : {&result.rest, &result.change}) {
+    *sketch = ChangeSketcher::sketch_of(take_array<ChangeSketcher::SumsByTurn>(answer).at(0));
+  }
+  if (pass.order.kind != PassOrder::Kind::pack) return result;
+  const TransformedRows rows{take_array<float>(answer), take_array<RowBits>(answer),
+                             take_array<RowBits>(answer)};
+  if (std::ranges::all_of(rows.magnitudes, [](float sum) { return std::isfinite(sum); })) {
+    result.packed = packed_from(pass.chunks, rows, pass.order.seed);
+  } else {
+    result.squares = HUGE_VAL;
+    result.packed = {pass.range.size(), std::vector<PackedChunk>(pass.chunks.size())};
+  }
+  return result;
+}
+
+}  // namespace moshpit

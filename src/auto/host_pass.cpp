@@ -1,0 +1,137 @@
+#include "auto/host_pass.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <functional>
+#include <utility>
+
+#include "auto/change_sketcher.hpp"
+#include "auto/fragment_shapes.hpp"
+#include "auto/pass_kernels.hpp"
+#include "base/parallel.hpp"
+#include "codec/chunk_packer.hpp"
+
+namespace moshpit {
+namespace {
+
+// The part of a pass that one thread makes.
+class ChunkPasses {
+ public:
+  ChunkPasses(const Pass& pass, const WeightMemory& weights) : pass_(pass), weights_(weights) {}
+
+  PackedChunk pass_over(std::size_t chunk) {
+    const ChunkShape& shape = pass_.chunks[chunk];
+    const std::vector<Stretch> stretches = stretches_of(shape);
+    begin_chunk(chunk, stretches);
+    float* const in_place = weights_.floats_at(pass_.range.begin + offset_, shape.elements);
+    for (std::span<const Stretch> rest = stretches; !rest.empty();) {
+      const std::span<const Stretch> bundle = take_bundle(rest);
+      const std::size_t size = bundle.back().first + bundle.back().size - bundle[0].first;
+      if (in_place != nullptr) {
+        pass_over(bundle, {in_place + bundle[0].first, size});
+      } else {
+        pass_over_converted(bundle, size);
+      }
+    }
+    return packer_ ? packer_->finish() : PackedChunk();
+  }
+
+  PassResult result() const { return {rest_.sketch(), squares_, change_.sketch()}; }
+
+ private:
+  void begin_chunk(std::size_t chunk, std::span<const Stretch> stretches) {
+    offset_ = pass_.chunks[chunk].tensors.first;
+    means_.clear();
+    pulls_.clear();
+    under_way_.clear();
+    for (const Packed& mean : pass_.means) add_term(means_, stretches, mean.at(chunk), 1);
+    for (const auto& [work, pull] : pass_.taken) add_term(pulls_, stretches, work.at(chunk), -pull);
+    if (pass_.order.kind != PassOrder::Kind::pack) return;
+    add_term(under_way_, stretches, pass_.under_way.at(chunk), -1);
+    packer_.emplace(stretches, pass_.order.codec,
+                    pass_.order.seed + static_cast<std::uint32_t>(chunk));
+  }
+
+  void pass_over_converted(std::span<const Stretch> bundle, std::size_t size) {
+    const std::size_t first = pass_.range.begin + offset_ + bundle[0].first;
+    const std::span<float> own = weights_.read(first, {converted_.data(), size});
+    pass_over(bundle, own);
+    // An anchor is rounded to the nearest, so that all peers and exports end with the same weights.
+    const auto seed = pass_.overwrites ? std::nullopt : std::optional(pass_.rounding_seed + first);
+    if (pass_.changes_weights()) weights_.write(first, own, seed);
+  }
+
+  void pass_over(std::span<const Stretch> bundle, std::span<float> own) {
+    const std::size_t first = bundle[0].first;
+    if (pass_.overwrites) {
+      std::copy_n(&pass_.anchor[offset_ + first], own.size(), own.begin());
+    } else if (pass_.changes_weights()) {
+      apply(bundle, own);
+    }
+    if (pass_.order.kind == PassOrder::Kind::apply) return;
+    for (const Stretch& one : bundle)
+      measure_and_pack(one, own.subspan(one.first - first, one.size));
+  }
+
+  void apply(std::span<const Stretch> bundle, std::span<float> own) {
+    const std::size_t first = bundle[0].first;
+    for (const Stretch& one : bundle) {
+      unpack_sum(means_, one, {}, {&unpacked_.means[one.first - first], one.size});
+      unpack_sum(pulls_, one, {}, {&unpacked_.pulled[one.first - first], one.size});
+    }
+    apply_means(pass_, offset_ + first, own, unpacked_);
+    for (const Stretch& one : bundle) {
+      rest_.add(offset_ + one.first, {&unpacked_.pulled[one.first - first], one.size});
+    }
+  }
+
+  void measure_and_pack(const Stretch& stretch, std::span<const float> own) {
+    const std::span<float> change = std::span<float>(room_).first(stretch.size);
+    squares_ += read_change(own, &pass_.anchor[offset_ + stretch.first], room_);
+    change_.add(offset_ + stretch.first, change);
+    for (ChunkUnpacker& sent : under_way_) sent.next(stretch, change, change);
+    if (!packer_ || packer_->add(stretch, change, own.data())) return;
+    squares_ = HUGE_VAL;
+    packer_.reset();
+  }
+
+  StretchValues converted_{};
+  StretchValues room_{};
+  UnpackedMeans unpacked_{};
+  ChangeSketcher rest_;
+  ChangeSketcher change_;
+  // Of the current chunk.
+  std::optional<ChunkPacker> packer_;
+  std::vector<ChunkUnpacker> means_;
+  std::vector<ChunkUnpacker> pulls_;
+  std::vector<ChunkUnpacker> under_way_;
+  std::size_t offset_ = 0;  // in the fragment
+
+  const Pass& pass_;
+  const WeightMemory& weights_;
+  double squares_ = 0;
+};
+
+}  // namespace
+
+PassResult pass_on_host(const Pass& pass, const WeightMemory& weights) {
+  PassResult total{.packed = {pass.range.size(), std::vector<PackedChunk>(pass.chunks.size())}};
+  const std::vector<Range> batches = batches_of(pass.chunks);
+  std::vector<PassResult> results(batches.size());
+  in_parallel(batches.size(), [&](std::size_t i) {
+    ChunkPasses passes(pass, weights);
+    for (std::size_t chunk = batches[i].begin; chunk < batches[i].end; ++chunk) {
+      total.packed.chunks[chunk] = passes.pass_over(chunk);
+    }
+    results[i] = passes.result();
+  });
+  for (const PassResult& one : results) {
+    std::ranges::transform(total.rest, one.rest, total.rest.begin(), std::plus());
+    std::ranges::transform(total.change, one.change, total.change.begin(), std::plus());
+    total.squares += one.squares;
+  }
+  if (pass.order.copies_weights) total.weights = weights.copy(pass.range);
+  return total;
+}
+
+}  // namespace moshpit

@@ -1,0 +1,46 @@
+// A vector in int1 as a GPU takes and gives it: a matrix with a row of 128 values for each block.
+// Pure.
+//
+// A short block needs no kernel of its own. Filled up with zeros, its transform repeats along the
+// row, and the transform of repeated bits is the short block followed by zeros.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "codec/packing.hpp"
+
+namespace moshpit {
+
+// One bit for each value, from the lowest bit of the first byte on.
+using RowBits = std::array<std::byte, Rotation::block / 8>;
+
+// Set where Rotation(seed) flips a value.
+RowBits flips_of(std::uint32_t seed);
+
+// A row is its scale, times its chunk's flips, times the Hadamard transform of its signs.
+struct RowsToUnpack {
+  std::vector<RowBits> flips;  // of each chunk
+  std::vector<float> scales;
+  std::vector<RowBits> negative;
+  std::vector<std::int32_t> masked;  // ascending rows that have zeros, as all short ones do
+  std::vector<RowBits> zeros;        // of those
+};
+bool is_int1(const Packed& packed);
+// Of factor * packed. Empty chunks are zeros. Requires: is_int1().
+RowsToUnpack rows_to_unpack(std::span<const ChunkShape> shapes, const Packed& packed, float factor);
+
+// Of the Hadamard transform of each flipped row.
+struct TransformedRows {
+  std::vector<float> magnitudes;  // their finite sum
+  std::vector<RowBits> negative;
+  std::vector<RowBits> zeros;  // before the transform
+};
+// Chunk i has had the flips of seed + i.
+Packed packed_from(std::span<const ChunkShape> shapes, const TransformedRows& rows,
+                   std::uint32_t seed);
+
+}  // namespace moshpit
