@@ -66,7 +66,7 @@ endforeach()
 moshpit_package_test(python_current_suite pytorch test/suite_test.py)
 moshpit_package_test(python_current_size pytorch ../lab/python/size/size_test.py)
 # script/test sets MOSHPIT_TEST_DEVICE for --cuda. The fake device cannot run other libraries' kernels.
-foreach(name same_as_pytorch numerics device optimizer auto torch_state)
+foreach(name same_as_pytorch numerics device device_packing optimizer auto torch_state)
   moshpit_package_test(python_device_${name} pytorch test/${name}_test.py)
   set_property(TEST python_device_${name} APPEND PROPERTY ENVIRONMENT MOSHPIT_TEST_DEFAULT_DEVICE=fake)
 endforeach()

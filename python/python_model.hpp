@@ -5,6 +5,7 @@
 #include <array>
 #include <cstring>
 #include <exception>
+#include <functional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -62,6 +63,9 @@ class PythonModel {
       trained.tensors_in_place = [this] { return locate_parameters(); };
     }
     if (is_on_device_) trained.device = device_callbacks();
+    if (py::getattr(model_, "_packs_on_device", py::bool_(false)).cast<bool>()) {
+      trained.packer = device_packer();
+    }
     if (moments_.size() > 0) {
       trained.second_moments = {
           {moments_.mutable_data(), static_cast<std::size_t>(moments_.size())},
@@ -148,6 +152,24 @@ class PythonModel {
       return bad;
     };
     return device;
+  }
+
+  DevicePacker device_packer() {
+    const auto send = [this](const char* function, std::span<const float> part,
+                             std::string_view message) {
+      const Py_ssize_t begin = part.empty() ? 0 : part.data() - span_of(0).data();
+      PyObject* (*const to_bytes)(void*) = [](void* given) {
+        const auto& text = *static_cast<std::string_view*>(given);
+        return PyBytes_FromStringAndSize(text.data(), std::ssize(text));
+      };
+      text_.clear();
+      call(function, "nnO&", begin, begin + std::ssize(part), to_bytes, &message);
+      return std::exchange(text_, {});
+    };
+    return {[this](bool is_trusted) {
+              return call("_prepare_packer", "i", static_cast<int>(is_trusted)) && !failure_;
+            },
+            std::bind_front(send, "_load_anchor"), std::bind_front(send, "_pass_on_device")};
   }
 
   struct Place {

@@ -38,7 +38,7 @@ class Copier:
                 continue
             vector.copies.add(name)
             for piece, place in pieces_of(tensor, vector.views[name], values):
-                self._bus.write(self._shared(place), tensor.device, functools.partial(put, piece))
+                self._bus.write(self.shared(place), tensor.device, functools.partial(put, piece))
         self._bus.send()
 
     def read_gradients(self, vector: Vector, gradients: dict[str, Optional[Tensor]]) -> None:
@@ -53,7 +53,7 @@ class Copier:
                         sparse: set[Tensor]) -> None:
         for name, view in vector.views.items():
             vector.copies.add(name)
-            parameter, values = trained[name], self._shared(view)
+            parameter, values = trained[name], self.shared(view)
             if parameter.requires_grad and is_reached(values, parameter in sparse):
                 self._bus.write(values, parameter.device,
                                 functools.partial(store_gradient, parameter, parameter in sparse))
@@ -72,7 +72,7 @@ class Copier:
         for begin in range(0, len(source), FLAT_SIZE):
             self._bus.read(source[begin:begin + FLAT_SIZE], target[begin:begin + FLAT_SIZE].copy_)
 
-    def _shared(self, place: Tensor) -> Tensor:
+    def shared(self, place: Tensor) -> Tensor:
         values = place if self.holds_values else torch.empty_like(place)
         self.share(values)
         return values

@@ -1,13 +1,14 @@
 """Parts: the parameters and the optimizer state of a model as vectors, and their copying."""
 
 import functools
+from collections.abc import Iterator
 from typing import Optional
 
 import torch
 from torch import Tensor
 
 from moshpit._state.copier import Copier, move_into
-from moshpit._state.pieces import Piece, in_range, rounded_without_bias
+from moshpit._state.pieces import Piece, in_range, pieces_of, rounded_without_bias
 from moshpit._state.tensors import Vector
 from moshpit._state.weight_copies import WeightCopies
 
@@ -58,6 +59,18 @@ class Parts:
         self._copier.write(vector, tensors, values, functools.partial(self._put, kept))
         self._written(vector, tensors, range(0) if kept else values)
 
+    def gather(self, vector: Vector, trained: dict[str, Tensor], values: range,
+               flat: Tensor) -> None:
+        """Like read_parameters(), into a tensor on their device that has only this range."""
+        for piece, place in _places_in(flat, vector, trained, values):
+            place.copy_(piece.get())
+
+    def scatter(self, vector: Vector, trained: dict[str, Tensor], values: range,
+                flat: Tensor) -> None:
+        self.forget()
+        for piece, place in _places_in(flat, vector, trained, values):
+            self._put(0.0, piece, place)
+
     def write_state(self, vector: Vector, state: dict[str, Tensor],
                     values: range) -> dict[str, Tensor]:
         tensors = in_range(vector, state, values)
@@ -76,3 +89,10 @@ class Parts:
         if self.rounding_seed is not None:
             values = rounded_without_bias(values, piece.tensor.dtype, self.rounding_seed)
         piece.set(values)
+
+
+def _places_in(flat: Tensor, vector: Vector, trained: dict[str, Tensor],
+               values: range) -> Iterator[tuple[Piece, Tensor]]:
+    for name, tensor in in_range(vector, trained, values).items():
+        for piece, place in pieces_of(tensor, vector.views[name], values):
+            yield piece, flat.narrow(0, place.storage_offset() - values.start, len(place))

@@ -74,6 +74,15 @@ class Relay:
     def _locate_parameters(self) -> Any:
         return self._call("locate_parameters")
 
+    def _prepare_packer(self, is_trusted: bool) -> Any:
+        return self._call("prepare_packer", is_trusted)
+
+    def _load_anchor(self, begin: int, end: int, message: bytes) -> None:
+        self._call("load_anchor", range(begin, end), message)
+
+    def _pass_on_device(self, begin: int, end: int, message: bytes) -> Any:
+        return self._call("pass_on_device", range(begin, end), message)
+
     def _for_new_run(self, mode: str, has_fragments: bool) -> Any:
         return self._call("_for_new_run", mode, has_fragments)
 

@@ -1,5 +1,6 @@
 """The TorchModel inside an Optimizer: it follows a schedule, clips, and may span several ranks."""
 
+import functools
 import math
 from collections.abc import Iterable
 from typing import Any, Callable, NamedTuple, Optional
@@ -9,15 +10,17 @@ from torch import Tensor
 from torch.nn import Module
 from torch.optim import Optimizer
 
-from moshpit import Error
+from moshpit import Error, RunPlan
 from moshpit._base.arguments import positive_number
 from moshpit._base.log import logger
+from moshpit._state import device_packer
+from moshpit._state.device_pass import Weights
 from moshpit._state.frozen import sample_of
 from moshpit._state.layout import Entry
 from moshpit._state.optimizer_list import members_of
 from moshpit._state.optimizer_state import is_a
 from moshpit._state.shards import gathered, is_sharded
-from moshpit._state.tensors import Vector, locations_of
+from moshpit._state.tensors import Vector, locations_of, release_pages
 from moshpit._step.clipping import Gradients
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
@@ -120,6 +123,37 @@ class SteppedModel(TorchModel):
     def _keeps_copy(self) -> bool:
         return super()._keeps_copy() and not self._is_in_place
 
+    def _fit_to_run(self, plan: RunPlan) -> None:
+        super()._fit_to_run(plan)
+        size = self.parameters.size
+        self._packs_on_device = self._is_on_device and size >= device_packer.LEAST_PARAMETERS
+        device = next(iter(self._parameters().values())).device
+        self._packer = device_packer.DevicePacker(device, size, self._sum_of_ranks)
+
+    def _sum_of_ranks(self, number: float) -> float:
+        return number
+
+    @torch.no_grad()
+    def prepare_packer(self, is_trusted: bool) -> bool:
+        self._trained = self._parameters()
+        self._look_for_unsent_changes()
+        self._bus.wait()
+        return self._packer.prepare(is_trusted, self._trained.values())
+
+    def load_anchor(self, part: range, message: bytes) -> None:
+        flat = self._vectors["parameters"].flat
+        self._packer.load(part, message,
+                          lambda values: self._copier.shared(flat[values.start:values.stop]))
+        self._parts.forget()
+        release_pages(flat)
+
+    @torch.no_grad()
+    def pass_on_device(self, part: range, message: bytes) -> bytes:
+        vector = self._vectors["parameters"]
+        weights = Weights(functools.partial(self._parts.gather, vector, self._parameters()),
+                          functools.partial(self._parts.scatter, vector, self._unique()))
+        return self._packer.make_pass(part, message, weights, self._copier.holds_values)
+
 
 class RankedModel(SteppedModel):
     """Each rank has one, and all make the same calls. Only the vectors of rank 0 hold values.
@@ -159,6 +193,9 @@ class RankedModel(SteppedModel):
         if part in ("statistics", "attachments", "own_memory"):
             self._ranks.share(torch.from_numpy(getattr(self, part)))
         super().store(part)
+
+    def _sum_of_ranks(self, number: float) -> float:
+        return self._ranks.sum(number)[0]
 
     def _frozen_values(self) -> dict[str, Tensor]:
         return self._frozen_samples
