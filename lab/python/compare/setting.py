@@ -88,6 +88,7 @@ FLEETS = {
     # Large packets stand in for a network card's offloading, and keep the router's CPU time low.
     "lan": Fleet(links=(Link(1.25e9, round_trip=0.0, mtu=32_000),) * PEERS),
     "equal": Fleet(),
+    "thin": Fleet(links=(Link(1.25e6),) * PEERS),
     "unequal": Fleet(speeds=(1.0, 0.5, 0.25, 0.25)),
     "straggler": Fleet(speeds=(1.0, 1.0, 1.0, 0.05)),
     "slow-link": Fleet(links=(Link(), Link(), Link(), Link(0.75e6))),
