@@ -26,19 +26,15 @@ constexpr double straightness_of_progress = 0.1;
 constexpr double trends_of_progress = 4;
 // Below this, the latest cosines alone show an oscillation.
 constexpr double straightness_of_oscillation = -0.15;
-// In steps of the run. Like a learning rate, a momentum that is high from the start does lasting harm.
+// In steps of the run. Like a learning rate, a momentum that is high from the start does lasting
+// harm.
 constexpr double steps_of_warm_up = 500;
 // In local steps. A shorter memory resonates with an optimizer's own momentum, as a larger lead
-// does, and a longer one keeps directions that are outdated.
+// does, and a longer one keeps directions that are outdated. A longer period has none.
 constexpr double steps_of_momentum = 40;
 // With a half, the owners and the optimizers together overshoot at long periods. With none, all
 // noise adds up wherever no gradient opposes it.
 constexpr double noise_kept_by_owners = 0.25;
-
-// Of a running mean over so many local steps, that a turn replaces.
-double share_of_a_turn(const Stride& group, double steps) {
-  return std::min(1.0, group.fastest_steps / (steps + group.fastest_steps / 2));
-}
 
 double progress_at(double straightness, double lasting_straightness) {
   const double margin = std::min(lasting_straightness - straightness_by_chance,
@@ -71,11 +67,12 @@ std::optional<double> UpdateRule::follow_direction(const Stride& group) {
   const double lengths = std::sqrt(dot(group.change, group.change) * dot(trend_[2], trend_[2]));
   std::optional<double> cosine;
   if (lengths > 0) cosine = dot(group.change, trend_[2]) / lengths;
-  const auto share = static_cast<float>(share_of_a_turn(group, steps_of_a_stage));
+  const auto share =
+      static_cast<float>(group.fastest_steps / (steps_of_a_stage + group.fastest_steps / 2));
   const ChangeSketch* input = &group.change;
   for (ChangeSketch& stage : trend_) {
     for (std::size_t i = 0; i < stage.size(); ++i) {
-      stage[i] = std::lerp(stage[i], (*input)[i], share);
+      stage[i] = std::lerp(stage[i], (*input)[i], std::min(share, 1.0F));
     }
     input = &stage;
   }
@@ -107,7 +104,7 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, bool has_m
       lasting_straightness_.add(straightness, trends_of_progress * turns_of_trend);
   own_progress_ = static_cast<float>(progress_at(straightness, lasting));
   progress_ = group.progress;
-  renewal_ = share_of_a_turn(group, steps_of_momentum);
+  renewal_ = std::min(1.0, group.fastest_steps / steps_of_momentum);
   const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
   const double warmth = std::min(1.0, static_cast<double>(position) / steps_of_warm_up);
   gain_of_lead_ = gain_with(has_momentum ? renewal_ * trust : trust);

@@ -113,7 +113,7 @@ TEST(UpdateRule, WithoutOwnersThatStayTheLeadMakesAllOfTheGain) {
 
 TEST(UpdateRule, OnlyShortPeriodsOfProgressPullAllTheWay) {
   EXPECT_GT(RuleFleet{.noise = 2}.pull(), 0.95);
-  EXPECT_EQ((RuleFleet{.steps = {100, 100, 100, 100}, .noise = 2}.pull()), 0.5);
+  EXPECT_EQ((RuleFleet{.steps = {40, 40, 40, 40}, .noise = 2}.pull()), 0.5);
   EXPECT_EQ((RuleFleet{.noise = 2, .turns_back = true}.pull()), 0.5);
 }
 
