@@ -160,7 +160,7 @@ class PythonModel {
       const Py_ssize_t begin = part.empty() ? 0 : part.data() - span_of(0).data();
       PyObject* (*const to_bytes)(void*) = [](void* given) {
         const auto& text = *static_cast<std::string_view*>(given);
-        return PyBytes_FromStringAndSize(text.data(), std::ssize(text));
+        return PyBytes_FromStringAndSize(text.data(), static_cast<Py_ssize_t>(text.size()));
       };
       text_.clear();
       call(function, "nnO&", begin, begin + std::ssize(part), to_bytes, &message);

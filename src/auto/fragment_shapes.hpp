@@ -35,8 +35,8 @@ class FragmentShapes {
   std::vector<std::vector<ChunkShape>> chunks_;
 };
 
-// Ranges of chunks that one thread takes at a time. A small fragment is one batch, and each batch of
-// a larger one begins at a multiple of 1,024 values.
+// Ranges of chunks that one thread takes at a time. A small fragment is one batch, and each batch
+// of a larger one begins at a multiple of 1,024 values.
 inline std::vector<Range> batches_of(std::span<const ChunkShape> chunks) {
   constexpr std::size_t size = 64;
   std::vector<Range> batches;

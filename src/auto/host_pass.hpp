@@ -1,5 +1,5 @@
-// Carries out a Pass in main memory, a stretch at a time, so that it reads each vector once. It uses
-// the cores that are free, and its results do not depend on their number.
+// Carries out a Pass in main memory, a stretch at a time, so that it reads each vector once. It
+// uses the cores that are free, and its results do not depend on their number.
 #pragma once
 
 #include "auto/pass.hpp"

@@ -58,7 +58,8 @@ class OwnChange {
 
   void local_step_ended() { ++steps_ahead_; }
   void take_back_steps(std::uint64_t count) { steps_ahead_ -= std::min(steps_ahead_, count); }
-  // The averaging side must not run between these two. A pass that has changed nothing need not end.
+  // The averaging side must not run between these two. A pass that has changed nothing need not
+  // end.
   Pass begin_pass(const PassOrder& order);
   void end_pass(const PassOrder& order, PassResult result);
   // The weights have been set to something that the anchor lacks.

@@ -28,8 +28,8 @@ class Rotation {
   void inverse(std::span<float> values) const;
 
   // The same together with the codec int1, while a block is in the registers. Both require whole
-  // blocks.
-  // False if a value is not finite, or too large for this way. Meanwhile it fetches what follows as many values of the stream.
+  // blocks. The first is false if a value is not finite, or too large for this way. Meanwhile it
+  // prefetches the next values.size() floats after those at `stream`.
   bool forward_to_int1(std::span<const float> values, std::byte* out, const float* stream) const {
     return to_int1_(values, signs_.data(), out, stream);
   }

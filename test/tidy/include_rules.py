@@ -32,6 +32,8 @@ LIBRARIES = [
     (r"google/protobuf/", r"src/wire/"),
     (r"fmt/", r"src/|sim/|models/|lab/|app/|web/"),
     (r"hwy/", r"src/codec/.*\.cpp$"),
+    # For stores past the cache, and byte shuffles for which Highway has no portable form.
+    (r"[ix]mmintrin\.h$", r"src/auto/anchor_writer\.cpp$|src/codec/int1_avx2\.hpp$"),
     (r"Eigen/", r"models/mlp/|lab/experiment/resnet/"),
     (r"torch/.*\.h$", r"(src|models|include/moshpit)/torch/|examples/.*torch"),
     (r"sentencepiece_.*\.h$", r"models/torch/pieces/.*\.cpp$"),
@@ -52,9 +54,11 @@ LIBRARIES = [
      # entropy.cpp: OpenSSL gives no random bytes where it may only use FIPS 140.
      # spill_file.cpp, shared_draft.cpp: nor has it mapped files and huge pages.
      # door.cpp: nor has it thread priorities. background_work.cpp: nor process ids.
+     # machine.cpp: nor the cores that a process may use.
      r"src/auto/background_work\.cpp$|"
      r"src/(loop|net)/.*\.cpp$|src/checkpoint/system_files\.cpp$|src/peer/door\.cpp$|"
-     r"src/base/(entropy|spill_file|shared_draft)\.cpp$|web/(http_server|live_page)\.cpp$|"
+     r"src/base/(entropy|machine|spill_file|shared_draft)\.cpp$|"
+     r"web/(http_server|live_page)\.cpp$|"
      + PROGRAMS),
 ]
 

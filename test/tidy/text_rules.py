@@ -33,10 +33,11 @@ BANNED_IN_PRODUCT = [
      r"src/loop/real_loop\.cpp", "time comes from the loop, or is handed in"),
     (r"\bstd::(thread|jthread|async)\b", LIBRARY,
      r"src/(loop|net)/.*\.cpp|src/peer/(peer|door|helper)\.\wpp|sim/crew\.\wpp|"
-     r"src/auto/background_work\.cpp",
+     r"src/auto/background_work\.cpp|src/base/parallel\.cpp",
      "one loop thread owns the protocol's state"),
     (r"\bstd::(mutex|\w+_mutex|condition_variable\w*|atomic\w*)\b", LIBRARY_AND_EXAMPLES,
-     r"src/(loop|net|peer|train)/.*|src/auto/background_work\.cpp|sim/crew\.\wpp",
+     r"src/(loop|net|peer|train)/.*|src/auto/background_work\.cpp|sim/crew\.\wpp|"
+     r"src/base/parallel\.cpp",
      "no shared state below the door in peer/"),
     (r"\b(std::)?(shared_ptr|make_shared|weak_ptr|enable_shared_from_this)\b",
      r"src/(base|loop|wire|codec|net|directory|match|reduce)/|sim/|" + EXPERIMENTS,
