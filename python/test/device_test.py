@@ -94,14 +94,13 @@ class Traffic(OptimizerRuns):
                 self.assertEqual(bytes_in([counts]) > 0.001, has_stepped)
             self.assertEqual(optimizer.steps_done, 3)
 
-    def test_auto_mode_waits_only_to_hand_a_fragment_over(self):
+    def test_auto_mode_waits_only_to_read_a_fragment(self):
         pairs = [many_tensors(), many_tensors()]
 
         def iterate(index, optimizer, _done):
             counts = counted_step(pairs[index][0], optimizer)
             self.assertLessEqual(counts["waits"], 4 * (counts["bytes_to_host"] // PARAMETERS))
-            if not counts["waits"]:
-                total.update(counts)
+            total.update(counts)
 
         def take_slowly(batches, take=DeviceBatches.take_tally):
             time.sleep(0.01)  # averages begin and end meanwhile

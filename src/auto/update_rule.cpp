@@ -32,9 +32,11 @@ constexpr double steps_of_warm_up = 500;
 // In local steps. A shorter memory resonates with an optimizer's own momentum, as a larger lead
 // does, and a longer one keeps directions that are outdated. A longer period has none.
 constexpr double steps_of_momentum = 40;
-// With a half, the owners and the optimizers together overshoot at long periods. With none, all
-// noise adds up wherever no gradient opposes it.
-constexpr double noise_kept_by_owners = 0.25;
+// Of the owners' rounding noise. With a quarter, they and the optimizers together overshoot at long
+// periods. With all of it, noise adds up wherever no gradient opposes it.
+constexpr double noise_left_in_weights = 0.375;
+// A momentum needs time to build up, so early in a run it covers only this share of the steps.
+constexpr double share_of_the_past = 0.125;
 
 double progress_at(double straightness, double lasting_straightness) {
   const double margin = std::min(lasting_straightness - straightness_by_chance,
@@ -103,12 +105,14 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, bool has_m
   const double lasting =
       lasting_straightness_.add(straightness, trends_of_progress * turns_of_trend);
   own_progress_ = static_cast<float>(progress_at(straightness, lasting));
-  progress_ = group.progress;
-  renewal_ = std::min(1.0, group.fastest_steps / steps_of_momentum);
+  progress_ = has_momentum ? group.progress : 0;
+  const auto steps = static_cast<double>(position);
+  const double memory = std::min(steps_of_momentum, share_of_the_past * steps);
+  renewal_ = memory > group.fastest_steps ? group.fastest_steps / memory : 1;
   const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
-  const double warmth = std::min(1.0, static_cast<double>(position) / steps_of_warm_up);
+  const double warmth = std::min(1.0, steps / steps_of_warm_up);
   gain_of_lead_ = gain_with(has_momentum ? renewal_ * trust : trust);
-  gain_ = gain_with(has_momentum ? std::max(trust, warmth * progress_) : trust);
+  gain_ = gain_with(std::max(trust, warmth * progress_));
 }
 
 // The owners' momentum reaches the weights only by the pull. After a long period, all of the way
@@ -119,7 +123,7 @@ Merge UpdateRule::merge() const {
 }
 
 Carry UpdateRule::carry() const {
-  return {.of_error = renewal_ * noise_kept_by_owners,
+  return {.of_error = renewal_ * (1 - noise_left_in_weights / merge().pull),
           .of_sum = renewal_ * (1 / gain_of_lead_ - 1 / gain_),
           .of_residual = 1 - renewal_};
 }

@@ -108,6 +108,7 @@ TEST(UpdateRule, TheOwnersMomentumIsWarmedUp) {
 TEST(UpdateRule, WithoutOwnersThatStayTheLeadMakesAllOfTheGain) {
   const RuleFleet grid{.noise = 2, .has_momentum = false};
   EXPECT_GT(grid.gain(), 1.2);
+  EXPECT_EQ(grid.pull(), 0.5);
   EXPECT_EQ(grid.mean_of([](const UpdateRule& rule) { return rule.carry().of_sum; }), 0);
 }
 
