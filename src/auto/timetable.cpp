@@ -122,9 +122,9 @@ bool Timetable::may_overlap(const RunSeen& run, std::uint64_t next) const {
 Time Timetable::earliest_turn(std::uint32_t fragment) const {
   const Turn& turn = turns_[fragment];
   if (local_steps_ - turn.local_steps >= plan_.overlap) return turn.began;
-  if (!has_company()) return turn.began + period();
-  const Costs costs = agreed_.value_or(Tempo()).costs;
-  const Duration idle = period() - std::max(from_seconds(costs.local_step), period_of_link(costs));
+  const Cadence planned = cadence().value_or(Cadence());
+  if (planned.limit != CadenceLimit::cpu) return turn.began + period();
+  const Duration idle = period() - planned.local_step;
   const std::uint32_t ahead = (fragment + plan_.fragments - latest_fragment_) % plan_.fragments;
   return std::max(turn.began + period(),
                   turns_[latest_fragment_].began + idle * ahead / plan_.fragments);
