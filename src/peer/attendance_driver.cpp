@@ -170,7 +170,8 @@ void AttendanceDriver::stand_aside() {
 // --- its replay ---
 
 Task<std::optional<RunState>> AttendanceDriver::replay() {
-  const bool trusts_base = averager_.grid().dimensions() > 1 && server_.log().has_replica();
+  const bool trusts_base = averager_.grid().dimensions() > 1 &&
+                           attendance_.footing().is_of_a_grid() && server_.log().has_replica();
   Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), trusts_base};
   Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start));
   std::optional<RunState> state;
