@@ -20,13 +20,10 @@ void append_array(std::string& message, const Items& items) {
   message.resize(in_whole_words(message.size()));
 }
 
-template <class Item>
-std::vector<Item> take_array(std::string_view& message) {
-  std::uint64_t size = 0;
-  message.remove_prefix(message.copy(reinterpret_cast<char*>(&size), sizeof(size)));
-  std::vector<Item> items(size / sizeof(Item));
-  message.copy(reinterpret_cast<char*>(items.data()), items.size() * sizeof(Item));
-  message = message.substr(in_whole_words(size));
+template <class Items>
+Items taken_from(std::string_view& answer, Items items) {
+  const auto bytes = std::as_writable_bytes(std::span(items));
+  answer.remove_prefix(answer.copy(reinterpret_cast<char*>(bytes.data()), bytes.size()));
   return items;
 }
 
@@ -67,12 +64,15 @@ bool suits_device(const Pass& pass) {
 std::string pass_message(const Pass& pass) {
   const bool packs = pass.order.kind == PassOrder::Kind::pack;
   std::string message;
+  message.reserve((pass.means.size() + pass.taken.size() + 1) * (pass.range.size() / 5));
   append_array(message, std::array{static_cast<double>(pass.order.kind),
                                    static_cast<double>(pass.means.size()),
                                    static_cast<double>(pass.taken.size()), pass.mean_pull,
                                    pass.beyond, pass.beyond_per_share});
-  std::vector<RowBits> flips(packs ? pass.chunks.size() : 0);
-  for (std::uint32_t i = 0; i < flips.size(); ++i) flips[i] = flips_of(pass.order.seed + i);
+  std::vector<std::int8_t> flips;
+  for (std::uint32_t i = 0; packs && i < pass.chunks.size(); ++i) {
+    append_flips(flips, pass.order.seed + i);
+  }
   append_array(message, flips);
   const auto append_packed = [&](const Packed& packed, double factor) {
     const RowsToUnpack rows = rows_to_unpack(pass.chunks, packed, static_cast<float>(factor));
@@ -90,13 +90,15 @@ std::string pass_message(const Pass& pass) {
 
 std::optional<PassResult> result_from(const Pass& pass, std::string_view answer) {
   if (answer.empty()) return std::nullopt;
-  PassResult result{.squares = take_array<float>(answer).at(0)};
+  PassResult result{.squares = taken_from(answer, std::array<float, 1>())[0]};
   for (ChangeSketch* sketch : {&result.rest, &result.change}) {
-    *sketch = ChangeSketcher::sketch_of(take_array<ChangeSketcher::SumsByTurn>(answer).at(0));
+    *sketch = ChangeSketcher::sketch_of(taken_from(answer, ChangeSketcher::SumsByTurn()));
   }
   if (pass.order.kind != PassOrder::Kind::pack) return result;
-  const TransformedRows rows{take_array<float>(answer), take_array<RowBits>(answer),
-                             take_array<RowBits>(answer)};
+  const std::size_t count = answer.size() / (sizeof(float) + 2 * sizeof(RowBits));
+  const auto magnitudes = taken_from(answer, std::vector<float>(count));
+  const ByteView bits = std::as_bytes(std::span(answer));
+  const TransformedRows rows{magnitudes, bits.first(bits.size() / 2), bits.last(bits.size() / 2)};
   if (std::ranges::all_of(rows.magnitudes, [](float sum) { return std::isfinite(sum); })) {
     result.packed = packed_from(pass.chunks, rows, pass.order.seed);
   } else {

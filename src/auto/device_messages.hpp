@@ -24,8 +24,8 @@ bool suits_device(const Pass& pass);
 // and the arrays of a RowsToUnpack for each mean, each taken work, and the work under way.
 std::string pass_message(const Pass& pass);
 
-// The answer has the sum of squares, the SumsByTurn of the rest and of the change, and the arrays
-// of a TransformedRows. Nothing if it is empty.
+// The answer has no lengths: the sum of squares, the SumsByTurn of the rest and of the change, and
+// the arrays of a TransformedRows follow each other. Nothing if it is empty.
 std::optional<PassResult> result_from(const Pass& pass, std::string_view answer);
 
 }  // namespace moshpit

@@ -1,6 +1,7 @@
 #include "codec/block_rows.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "codec/few_bits.hpp"
@@ -12,12 +13,23 @@ namespace {
 constexpr std::size_t row_scale_size = sizeof(std::uint16_t);
 
 std::vector<std::size_t> row_sizes_of(const ChunkShape& shape) {
-  std::vector<std::size_t> sizes;
-  sizes.reserve(shape.elements / Rotation::block + 1);
-  for (const Stretch& one : stretches_of(shape)) {
-    for (std::size_t i = 0; i < one.blocks(); ++i) sizes.push_back(one.size_of_block(i));
+  const std::vector<Stretch> stretches = stretches_of(shape);
+  std::vector<std::size_t> sizes(stretches.back().first_block + stretches.back().blocks(),
+                                 Rotation::block);
+  for (const Stretch& one : stretches) {
+    sizes[one.first_block + one.blocks() - 1] = one.size_of_block(one.blocks() - 1);
   }
   return sizes;
+}
+
+std::size_t padded_row(std::size_t size) {
+  return size == Rotation::block ? size : Rotation::padded(size);
+}
+
+RowBits row_of(ByteView rows, std::size_t row) {
+  RowBits bits;
+  std::memcpy(bits.data(), &rows[row * sizeof(bits)], sizeof(bits));
+  return bits;
 }
 
 RowBits with_padding_set(RowBits bits, std::size_t size, bool is_set) {
@@ -37,14 +49,22 @@ RowBits repeated(ByteView bytes) {
 void append_rows(std::span<const std::size_t> sizes, ByteView chunk, float factor,
                  RowsToUnpack& rows) {
   const std::size_t first_row = rows.scales.size();
-  rows.flips.push_back(flips_of(read_little_endian<std::uint32_t>(chunk)));
+  append_flips(rows.flips, read_little_endian<std::uint32_t>(chunk));
   chunk = chunk.subspan(sizeof(std::uint32_t));
-  for (const std::size_t size : sizes) {
-    const std::size_t padded = Rotation::padded(size);
+  rows.scales.resize(first_row + sizes.size());
+  rows.negative.resize(first_row + sizes.size());
+  const std::span scales = std::span(rows.scales).subspan(first_row);
+  const std::span negative = std::span(rows.negative).subspan(first_row);
+  for (std::size_t i = 0; i < sizes.size(); ++i) {
+    const std::size_t padded = padded_row(sizes[i]);
     const float share = static_cast<float>(padded) / Rotation::block;
     const float scale = share * load_few_bits_scale(chunk.data());
-    rows.scales.push_back(Rotation::exact_scale(factor * scale));
-    rows.negative.push_back(repeated(chunk.subspan(row_scale_size, padded / 8)));
+    scales[i] = Rotation::exact_scale(factor * scale);
+    if (padded == Rotation::block) {
+      std::memcpy(negative[i].data(), &chunk[row_scale_size], sizeof(RowBits));
+    } else {
+      negative[i] = repeated(chunk.subspan(row_scale_size, padded / 8));
+    }
     chunk = chunk.subspan(row_scale_size + padded / 8);
   }
   for (std::size_t i = 0; i < sizes.size(); ++i) {
@@ -52,7 +72,7 @@ void append_rows(std::span<const std::size_t> sizes, ByteView chunk, float facto
     if (!has_mask && sizes[i] == Rotation::block) continue;
     const RowBits zeros = has_mask ? repeated(chunk.first(mask_size).last(mask_bytes)) : RowBits();
     if (has_mask) chunk = chunk.subspan(mask_size);
-    rows.masked.push_back(static_cast<std::int32_t>(first_row + i));
+    rows.masked.push_back(static_cast<std::int64_t>(first_row + i));
     rows.zeros.push_back(with_padding_set(zeros, sizes[i], true));
   }
 }
@@ -60,34 +80,35 @@ void append_rows(std::span<const std::size_t> sizes, ByteView chunk, float facto
 PackedChunk chunk_from(std::span<const std::size_t> sizes, const TransformedRows& rows,
                        std::size_t first_row, std::uint32_t seed) {
   Bytes bytes;
-  bytes.reserve(sizeof(seed) + sizes.size() * few_bits_size(Codec::int1, Rotation::block));
   append_little_endian(bytes, seed);
+  std::size_t end = bytes.size();
+  bytes.resize(end + sizes.size() * (row_scale_size + sizeof(RowBits)));
   Bytes masks;
   for (std::size_t i = 0; i < sizes.size(); ++i) {
-    const std::size_t padded = Rotation::padded(sizes[i]);
+    const std::size_t padded = padded_row(sizes[i]);
     const float sum = rows.magnitudes[first_row + i];
-    std::array<std::byte, row_scale_size + sizeof(RowBits)> block{};
-    store_few_bits_scale(Codec::int1, sum / static_cast<float>(padded * Rotation::block), &block);
-    std::ranges::copy(rows.negative[first_row + i], &block[row_scale_size]);
-    append(bytes, std::span(block).first(row_scale_size + padded / 8));
-    const RowBits zeros = with_padding_set(rows.zeros[first_row + i], sizes[i], false);
+    store_few_bits_scale(Codec::int1, sum / static_cast<float>(padded * Rotation::block),
+                         &bytes[end]);
+    std::ranges::copy(row_of(rows.negative, first_row + i), &bytes[end + row_scale_size]);
+    end += row_scale_size + padded / 8;
+    const RowBits zeros = with_padding_set(row_of(rows.zeros, first_row + i), sizes[i], false);
     if (sum == 0 || zeros == RowBits()) continue;
     append_little_endian(masks, static_cast<std::uint16_t>(i));
     append(masks, zeros);
   }
+  bytes.resize(end);
   append(bytes, masks);
   return {Codec::int1, SharedBytes(std::move(bytes))};
 }
 
 }  // namespace
 
-RowBits flips_of(std::uint32_t seed) {
+void append_flips(std::vector<std::int8_t>& flips, std::uint32_t seed) {
   const Rotation rotation(seed);
-  RowBits bits{};
-  for (std::size_t i = 0; i < Rotation::block; ++i) {
-    bits[i / 8] |= static_cast<std::byte>(rotation.signs()[i] < 0) << i % 8;
-  }
-  return bits;
+  std::array<std::int8_t, Rotation::block> row{};
+  std::ranges::transform(rotation.signs().first(row.size()), row.begin(),
+                         [](float sign) { return static_cast<std::int8_t>(sign); });
+  flips.insert(flips.end(), row.begin(), row.end());
 }
 
 bool is_int1(const Packed& packed) {
@@ -99,6 +120,9 @@ bool is_int1(const Packed& packed) {
 RowsToUnpack rows_to_unpack(std::span<const ChunkShape> shapes, const Packed& packed,
                             float factor) {
   RowsToUnpack rows;
+  const std::size_t usual_rows = packed.elements / Rotation::block + 2 * shapes.size();
+  rows.scales.reserve(usual_rows);
+  rows.negative.reserve(usual_rows);
   for (std::size_t i = 0; i < shapes.size(); ++i) {
     const PackedChunk chunk = packed.chunks[i].bytes.empty()
                                   ? packed_zeros(shapes.subspan(i, 1), Codec::int1).chunks[0]

@@ -18,15 +18,15 @@ namespace moshpit {
 // One bit for each value, from the lowest bit of the first byte on.
 using RowBits = std::array<std::byte, Rotation::block / 8>;
 
-// Set where Rotation(seed) flips a value.
-RowBits flips_of(std::uint32_t seed);
+// Appends the signs of Rotation(seed).
+void append_flips(std::vector<std::int8_t>& flips, std::uint32_t seed);
 
 // A row is its scale, times its chunk's flips, times the Hadamard transform of its signs.
 struct RowsToUnpack {
-  std::vector<RowBits> flips;  // of each chunk
+  std::vector<std::int8_t> flips;  // a row for each chunk
   std::vector<float> scales;
   std::vector<RowBits> negative;
-  std::vector<std::int32_t> masked;  // ascending rows that have zeros, as all short ones do
+  std::vector<std::int64_t> masked;  // ascending rows that have zeros, as all short ones do
   std::vector<RowBits> zeros;        // of those
 };
 bool is_int1(const Packed& packed);
@@ -35,9 +35,9 @@ RowsToUnpack rows_to_unpack(std::span<const ChunkShape> shapes, const Packed& pa
 
 // Of the Hadamard transform of each flipped row.
 struct TransformedRows {
-  std::vector<float> magnitudes;  // their finite sum
-  std::vector<RowBits> negative;
-  std::vector<RowBits> zeros;  // before the transform
+  std::span<const float> magnitudes;  // their finite sum
+  ByteView negative;                  // the RowBits of each row
+  ByteView zeros;                     // likewise, before the transform
 };
 // Chunk i has had the flips of seed + i.
 Packed packed_from(std::span<const ChunkShape> shapes, const TransformedRows& rows,

@@ -12,13 +12,16 @@ import torch
 from torch import Tensor
 
 from moshpit._base.log import logger
-from moshpit._state.device_pass import MATRICES, TEMPORARY_MATRICES, DevicePass, Weights, arrays_in
-from moshpit._state.device_rows import BLOCK, ByteTables, Slab
+from moshpit._state.bus import FLAT_SIZE
+from moshpit._state.device_pass import DevicePass, Weights, arrays_in
+from moshpit._state.device_rows import Constants, RowKernels
+from moshpit._state.device_slab import BLOCK, MATRICES, Slab
 from moshpit._state.tensors import is_plain
 
 LEAST_PARAMETERS = 2**19  # below that, copying the weights takes less than launching the kernels
-_LARGEST_SLAB = 2**23  # values
-_LEAST_SLABS = 11  # of a model, so that a pass needs under 3 bytes a parameter
+_LARGEST_SLAB = 2**24  # values
+_WORKING_VALUES = 0.875  # a parameter: with the anchor, tables and messages that makes 8 bytes
+_TEMPORARY_PIECES = 2  # what storing a piece of a tensor allocates
 _HEADROOM = 1.1  # over training's peak memory, for fragmentation
 _TRIAL = range(0)
 
@@ -27,9 +30,14 @@ class DevicePacker:
     def __init__(self, device: torch.device, parameters: int,
                  sum_of_ranks: Callable[[float], float]) -> None:
         self._device, self._parameters, self._sum_of_ranks = device, parameters, sum_of_ranks
-        self._slab_rows = min(_LARGEST_SLAB, parameters // _LEAST_SLABS) // BLOCK
-        self._slabs: dict[range, list[Slab]] = {}
-        self._tables: Optional[ByteTables] = None
+        working = int(_WORKING_VALUES * parameters)
+        piece = min(FLAT_SIZE, working // (MATRICES + _TEMPORARY_PIECES + 1))
+        self._temporary = _TEMPORARY_PIECES * piece
+        largest = piece if piece < FLAT_SIZE else (working - self._temporary) // MATRICES
+        self._slab_rows = min(_LARGEST_SLAB, largest) // BLOCK
+        self._slabs: dict[range, dict[Slab, RowKernels]] = {}
+        self._room: Optional[Tensor] = None
+        self._constants: Optional[Constants] = None
         self._trial: Optional[Weights] = None
         self._obstacle = ""
         self._has_checked_memory = False
@@ -55,20 +63,23 @@ class DevicePacker:
         anchor = anchor_of(part)
         rows, trial = (message[array] for array in arrays_in(message))
         with self._attempt():
-            self._tables = self._tables or ByteTables(self._device)
-            self._slabs[part] = list(self._cut(part.start, rows))
+            self._constants = constants = self._constants or Constants(self._device)
+            self._slabs[part] = {one: RowKernels(constants, one) for one in self._cut(part, rows)}
             if part == _TRIAL:
                 self._trial = _weights_in(trial, self._device)
                 return
             for slab in self._slabs[part]:
                 own = anchor[slab.values.start - part.start:slab.values.stop - part.start]
-                slab.to_rows(own.to(self._device), slab.anchor)
+                slab.flat.copy_(own)
+                slab.anchor.copy_(slab.flat_to_own())
 
     def make_pass(self, part: range, message: bytes, weights: Weights, answers: bool) -> bytes:
         work = None
-        if self._tables and not self._obstacle:
+        if not self._obstacle:
             with self._attempt():
-                work = DevicePass(message, self._slabs[part], self._tables)
+                work = DevicePass(message, self._slabs[part], self._device)
+                # PyTorch's allocator keeps this memory.
+                torch.empty(self._temporary, dtype=torch.float32, device=self._device)
         if not self._all_ranks_can() or work is None:
             return b""
         if part == _TRIAL and self._trial:
@@ -77,18 +88,25 @@ class DevicePacker:
             return b""
         return work.run(weights, answers)
 
-    def _cut(self, begin: int, rows: bytes) -> Iterator[Slab]:
+    def _cut(self, part: range, rows: bytes) -> Iterator[Slab]:
         table = np.frombuffer(rows, np.int32).reshape(-1, 4)
         ends = np.bincount(table[:, 1]).cumsum().tolist()  # of each chunk's rows
-        first = 0
+        first, begin = 0, part.start
         for end, following in zip(ends, [*ends[1:], np.inf]):
             if following - first > self._slab_rows:
-                slab = Slab(table, slice(first, end), begin, self._device)
+                room = self._room_for(max(end - first, 0 if part == _TRIAL else self._slab_rows))
+                slab = Slab(table, slice(first, end), begin, room)
                 first, begin = end, slab.values.stop
                 yield slab
 
+    def _room_for(self, rows: int) -> Tensor:
+        if self._room is None or self._room.shape[1] < rows:
+            self._room = torch.empty(MATRICES, rows, BLOCK, dtype=torch.float32,
+                                     device=self._device)
+        return self._room
+
     def _bytes_needed(self) -> int:
-        return 4 * (self._parameters + (MATRICES + TEMPORARY_MATRICES) * self._slab_rows * BLOCK)
+        return 4 * (self._parameters + MATRICES * self._slab_rows * BLOCK + self._temporary)
 
     def _lacks_memory(self) -> bool:
         """The anchors might fit between two steps, and then make the next batch fail."""
@@ -116,6 +134,7 @@ class DevicePacker:
     def _give_up(self, reason: str) -> None:
         self._obstacle = self._obstacle or reason
         self._slabs.clear()
+        self._room = None
 
 
 def _weights_in(floats: bytes, device: torch.device) -> Weights:

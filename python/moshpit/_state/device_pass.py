@@ -4,18 +4,16 @@ src/auto/device_messages.hpp describes its message and its answer.
 """
 
 from collections.abc import Iterator
-from typing import Callable, NamedTuple
+from typing import Callable, NamedTuple, Optional, Union
 
-import numpy as np
 import torch
 from torch import Tensor
 
-from moshpit._state.device_rows import BLOCK, LANES, ByteTables, PackedRows, RowKernels, Slab
+from moshpit._state.device_rows import ROW_BYTES, PackedRows, RowKernels
+from moshpit._state.device_slab import BLOCK, LANES, Slab
 
 _APPLY, _MEASURE, _PACK = range(3)  # as PassOrder::Kind
 _WORD = 8
-MATRICES = 5  # of a slab's shape that a pass works in
-TEMPORARY_MATRICES = 3  # as much as its operations allocate at most
 
 
 class Weights(NamedTuple):
@@ -33,81 +31,101 @@ def arrays_in(message: bytes) -> Iterator[slice]:
         begin += size + -size % _WORD + _WORD
 
 
+class _Upload:
+    """A message on the device."""
+
+    def __init__(self, message: bytes, device: torch.device) -> None:
+        self._bytes = torch.frombuffer(bytearray(message), dtype=torch.uint8).to(device)
+
+    def _matrix(self, array: slice, dtype: torch.dtype, columns: int) -> Tensor:
+        whole = self._bytes.view(dtype)
+        first, last = array.start // whole.element_size(), array.stop // whole.element_size()
+        return whole.as_strided(((last - first) // columns, columns), (columns, 1), first)
+
+    def flips(self, array: slice) -> Tensor:
+        return self._matrix(array, torch.int8, BLOCK).float()
+
+    def packed(self, flips: slice, scales: slice, negative: slice, masked: slice,
+               zeros: slice) -> PackedRows:
+        masks = None
+        if masked.start < masked.stop:
+            masks = self._bytes.new_zeros(negative.stop - negative.start)
+            masks.view(-1, ROW_BYTES).index_copy_(0, self._bytes[masked].view(torch.int64),
+                                                  self._bytes[zeros].view(-1, ROW_BYTES))
+        return PackedRows(self.flips(flips), self._matrix(scales, torch.float32, 1),
+                          self._bytes[negative], masks)
+
+
 class DevicePass:
-    def __init__(self, message: bytes, slabs: list[Slab], tables: ByteTables) -> None:
-        """Takes all the memory that run() needs, so a lack of it changes no weight."""
-        self._slabs, self._tables = slabs, tables
-        on_host = np.frombuffer(bytearray(message), np.uint8)
-        uploaded = torch.from_numpy(on_host).to(tables.signs.device)
+    def __init__(self, message: bytes, slabs: dict[Slab, RowKernels], device: torch.device) -> None:
+        """Takes the memory that the kernels need, so a lack of it changes no weight."""
+        self._slabs, upload = slabs, _Upload(message, device)
         numbers, flips, *arrays = arrays_in(message)
-        self._kind, means, taken, *factors = on_host[numbers].view(np.float64).tolist()
+        self._kind, means, taken, *factors = memoryview(message[numbers]).cast("d")
         self._mean_pull, self._beyond, self._beyond_per_share = factors
-
-        def bits(array: slice) -> Tensor:
-            return uploaded[array].view(-1, BLOCK // 8)
-
-        def packed(flips: slice, scales: slice, negative: slice, masked: slice,
-                   zeros: slice) -> PackedRows:
-            return PackedRows(bits(flips), uploaded[scales].view(torch.float32), bits(negative),
-                              uploaded[masked].view(torch.int32), bits(zeros),
-                              on_host[masked].view(np.int32))
-
-        given = (packed(*arrays[i:i + 5]) for i in range(0, len(arrays), 5))
+        given = (upload.packed(*arrays[i:i + 5]) for i in range(0, len(arrays), 5))
         self._means = [next(given) for _ in range(int(means))]
         self._taken = [next(given) for _ in range(int(taken))]
-        self._under_way, self._flips = list(given), bits(flips)
-        self._squares = tables.signs.new_zeros(1)
-        self._rest, self._change = tables.signs.new_zeros(2, LANES, LANES)
-        self._packed: list[tuple[Tensor, ...]] = []
-        rows = max(len(slab.anchor) for slab in slabs)
-        self._room = tables.signs.new_empty(MATRICES, rows, BLOCK)
-        tables.signs.new_empty(TEMPORARY_MATRICES, rows, BLOCK)  # PyTorch's allocator keeps it
+        self._under_way = list(given)
+
+        rows = max(slab.rows.stop for slab in slabs) if self._kind == _PACK else 0
+        self._results = torch.zeros(1 + 2 * LANES**2 + rows * (1 + ROW_BYTES // 2),
+                                    dtype=torch.float32, device=device)
+        self._squares, sketches, self._magnitudes, bits = self._results.split_with_sizes(
+            [1, 2 * LANES**2, rows, rows * ROW_BYTES // 2])
+        self._rest, self._change = sketches.view(2, LANES, LANES)
+        if rows:
+            self._flips = upload.flips(flips)
+            self._bits = bits.view(torch.uint8).view(2, rows, ROW_BYTES)
 
     def run(self, weights: Weights, answers: bool) -> bytes:
         measures = answers and self._kind != _APPLY
-        for slab in self._slabs if self._means or measures else ():
-            room = self._room[:, :len(slab.anchor)]
-            own, first, second = room[:3]
-            kernels = RowKernels(self._tables, slab, room[3:])
-            flat = first.view(-1)[:len(slab.values)]
-            weights.read(slab.values, flat)
-            slab.to_rows(flat, own)
+        for slab, kernels in self._slabs.items() if self._means or measures else ():
+            pulled = self._pulled(slab, kernels)
+            weights.read(slab.values, slab.flat)
+            own = slab.flat_to_own()
             if self._means:
-                self._apply(slab, kernels, own, (first, second))
-                slab.to_flat(own, flat)
-                weights.write(slab.values, flat)
+                self._apply(slab, kernels, pulled)
+                weights.write(slab.values, slab.own_to_flat())
             if measures:
-                self._pack(kernels, own.sub_(slab.anchor))
-        return self._answer() if answers else b""
+                self._pack(slab, kernels, own.sub_(slab.anchor))
+        return self._results.cpu().numpy().tobytes() if answers else b""
 
-    def _apply(self, slab: Slab, kernels: RowKernels, own: Tensor,
-               spare: tuple[Tensor, Tensor]) -> None:
-        moved, pulled = spare[0].zero_(), spare[1].zero_()
-        for work in self._taken:
-            pulled.add_(kernels.unpacked(work))
-        share = own.new_ones(1, 1)
-        if self._mean_pull:
-            product = kernels.dot_by_bundle(kernels.difference(slab.anchor, own), pulled)
-            ratio = self._mean_pull * product / kernels.dot_by_bundle(pulled, pulled)
-            share = ratio.nan_to_num(1.0).clamp(0, 1).index_select(0, slab.bundle_of_row)[:, None]
+    def _pulled(self, slab: Slab, kernels: RowKernels) -> Optional[Tensor]:
+        """The sum of the taken works, in the second scratch matrix."""
+        total = None
+        for work in self._taken if self._means else ():
+            earlier = None if total is None else slab.own.copy_(total)
+            total = kernels.unpacked(work)
+            if earlier is not None:
+                total.add_(earlier)
+        return total
+
+    def _apply(self, slab: Slab, kernels: RowKernels, pulled: Optional[Tensor]) -> None:
+        beyond: Union[float, Tensor] = self._beyond + self._beyond_per_share
+        if pulled is not None:
+            if self._mean_pull:
+                share = self._share_of_pull(slab, pulled)
+                pulled.mul_(share)
+                beyond = share.mul_(self._beyond_per_share).add_(self._beyond)
+            slab.own.add_(pulled)
+            kernels.add_to_sketch(pulled, self._rest)
         for mean in map(kernels.unpacked, self._means):
             slab.anchor.add_(mean)
-            moved.add_(mean)
-        rest = pulled.mul_(share).addcmul_(moved, self._beyond + self._beyond_per_share * share)
-        own.add_(moved.add_(rest))
-        kernels.add_to_sketch(rest, self._rest)
+            slab.own.add_(mean).add_(mean.mul_(beyond))
+            kernels.add_to_sketch(mean, self._rest)
 
-    def _pack(self, kernels: RowKernels, change: Tensor) -> None:
-        self._squares.add_(kernels.dot_by_bundle(change, change).sum())
+    def _share_of_pull(self, slab: Slab, pulled: Tensor) -> Tensor:
+        spare = slab.scratch[0]
+        along = slab.sum_by_bundle(torch.sub(slab.anchor, slab.own, out=spare).mul_(pulled))
+        squares = slab.sum_by_bundle(torch.mul(pulled, pulled, out=spare))
+        ratio = along.mul_(self._mean_pull).div_(squares)
+        return ratio.nan_to_num_(1.0).clamp_(0, 1).index_select(0, slab.bundle_of_row)
+
+    def _pack(self, slab: Slab, kernels: RowKernels, change: Tensor) -> None:
+        self._squares.add_(torch.mul(change, change, out=slab.scratch[0]).sum())
         kernels.add_to_sketch(change, self._change)
         for work in self._under_way:
             change.add_(kernels.unpacked(work))
         if self._kind == _PACK:
-            self._packed.append(kernels.packed(change, self._flips))
-
-    def _answer(self) -> bytes:
-        results = [self._squares, self._rest, self._change, *map(torch.cat, zip(*self._packed))]
-        arrays = [one.view(-1).view(torch.uint8) for one in results]
-        on_host = torch.cat(arrays).cpu().split_with_sizes([len(one) for one in arrays])
-        return b"".join(part for one in on_host for part in (
-            len(one).to_bytes(_WORD, "little"), one.numpy().data, bytes(-len(one) % _WORD)))
+            kernels.pack(change, self._flips, self._magnitudes, self._bits)

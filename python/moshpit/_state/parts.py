@@ -7,6 +7,7 @@ from typing import Optional
 import torch
 from torch import Tensor
 
+from moshpit._state.bus import FLAT_SIZE
 from moshpit._state.copier import Copier, move_into
 from moshpit._state.pieces import Piece, in_range, pieces_of, rounded_without_bias
 from moshpit._state.tensors import Vector
@@ -62,13 +63,13 @@ class Parts:
     def gather(self, vector: Vector, trained: dict[str, Tensor], values: range,
                flat: Tensor) -> None:
         """Like read_parameters(), into a tensor on their device that has only this range."""
-        for piece, place in _places_in(flat, vector, trained, values):
+        for piece, place in _places_in(flat, vector, trained, values, len(values)):
             place.copy_(piece.get())
 
     def scatter(self, vector: Vector, trained: dict[str, Tensor], values: range,
                 flat: Tensor) -> None:
         self.forget()
-        for piece, place in _places_in(flat, vector, trained, values):
+        for piece, place in _places_in(flat, vector, trained, values, FLAT_SIZE):
             self._put(0.0, piece, place)
 
     def write_state(self, vector: Vector, state: dict[str, Tensor],
@@ -91,8 +92,8 @@ class Parts:
         piece.set(values)
 
 
-def _places_in(flat: Tensor, vector: Vector, trained: dict[str, Tensor],
-               values: range) -> Iterator[tuple[Piece, Tensor]]:
+def _places_in(flat: Tensor, vector: Vector, trained: dict[str, Tensor], values: range,
+               largest: int) -> Iterator[tuple[Piece, Tensor]]:
     for name, tensor in in_range(vector, trained, values).items():
-        for piece, place in pieces_of(tensor, vector.views[name], values):
+        for piece, place in pieces_of(tensor, vector.views[name], values, largest):
             yield piece, flat.narrow(0, place.storage_offset() - values.start, len(place))

@@ -24,7 +24,9 @@ class Piece(NamedTuple):
 
     def get(self) -> Tensor:
         """Returns flat real values on the tensor's device, possibly in the tensor's own memory."""
-        return self._all()[self.begin:self.end].to(self.tensor.device)
+        whole = self._all()
+        part = whole if self.end - self.begin == len(whole) else whole[self.begin:self.end]
+        return part.to(self.tensor.device)
 
     def set(self, values: Tensor) -> None:
         if _has_flat_view(self.tensor):
@@ -59,11 +61,12 @@ def whole_tensors(vector: Vector, values: range) -> range:
     return range(views[0].storage_offset(), views[-1].storage_offset() + views[-1].numel())
 
 
-def pieces_of(tensor: Tensor, view: Tensor, values: range) -> Iterator[tuple[Piece, Tensor]]:
+def pieces_of(tensor: Tensor, view: Tensor, values: range,
+              largest: int = FLAT_SIZE) -> Iterator[tuple[Piece, Tensor]]:
     """Yields each piece with its place in the vector, of which `view` is the tensor's part."""
     offset = int(view.storage_offset())
     begin, end = max(values.start - offset, 0), min(values.stop - offset, view.numel())
-    size = FLAT_SIZE if _has_flat_view(tensor) else max(end - begin, 1)
+    size = largest if _has_flat_view(tensor) else max(end - begin, 1)
     for first in range(begin, end, size):
         last = min(first + size, end)
         yield Piece(tensor, first, last), view.view(-1)[first:last]
@@ -77,7 +80,8 @@ def rounded_without_bias(values: Tensor, dtype: torch.dtype, seed: int) -> Tenso
     mask = bits.new_full((), 2**_DROPPED_BITS[dtype] - 1)
     bits.mul_(_SPREAD).add_(random.Random(seed).getrandbits(16)).bitwise_and_(mask)
     bits.add_(values.view(torch.int32)).bitwise_and_(~mask)
-    return torch.where(values.isnan(), values, bits.view(torch.float32))
+    rounded = bits.view(torch.float32)
+    return torch.where(values.isnan(), values, rounded, out=rounded)
 
 
 def _has_flat_view(tensor: Tensor) -> bool:

@@ -56,7 +56,7 @@ class WeightCopies:
     def follow(self, piece: Piece, values: Tensor, moves_copies: bool) -> None:
         """Call it before these weights are overwritten."""
         if self.must_see_writes():
-            change = values - piece.get().float()
+            change = values - piece.get()
             if moves_copies:
                 self._move_copies(piece, change)
             if not self._has_changed:
