@@ -52,13 +52,15 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
     if (orders[i]) wanted.push_back(i);
   }
   if (wanted.empty()) return 0;
-  const WeightMemory memory = in_place();
+  WeightMemory memory = in_place();
   const bool is_small = model_.parameters.size() <= copied_at_once;
   if (memory.empty() && !model_.device && (is_small || !model_.fetches_ranges)) {
     pass_by_copy(changes, orders, wanted.front(), wanted.back());
     return std::exchange(passed_, 0);
   }
   for (const std::uint32_t i : wanted) {
+    // The callback lets the averaging side answer the other peers.
+    if (i != wanted.front() && !is_small && !memory.empty()) memory = in_place();
     const PassOrder order = orders[i].value_or(PassOrder());
     if (!memory.empty()) {
       pass_over(changes[i], memory, order);

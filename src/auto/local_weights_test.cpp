@@ -29,5 +29,29 @@ TEST(LocalWeights, ThePullOfADeviceShrinksByWhatItHasUndone) {
   EXPECT_NEAR(on_device[0], 102.5, 0.1);
 }
 
+// Otherwise the other peers would give up waiting for a peer that returns from a pause.
+TEST(LocalWeights, TheAveragingSideMayRunBetweenTheFragmentsOfALargeModel) {
+  std::vector<float> values(5'000'000);
+  RunPlan plan;
+  plan.changes = values.size();
+  plan.fragments = 2;
+  const FragmentShapes shapes(plan);
+  std::vector<OwnChange> changes;
+  for (std::uint32_t i = 0; i < plan.fragments; ++i) {
+    changes.emplace_back(shapes.range(i), shapes.chunks(i),
+                         std::vector<float>(shapes.range(i).size()));
+  }
+  std::vector<bool> first_is_packed;
+  TrainedModel model;
+  model.parameters = values;
+  model.parameters_in_place = [&] {
+    first_is_packed.push_back(changes[0].has_work_in(Codec::int1));
+    return std::vector{std::span(values)};
+  };
+
+  LocalWeights(shapes, model).pass(changes, {2, PassOrder{PassOrder::Kind::pack, Codec::int1}});
+  EXPECT_EQ(first_is_packed, (std::vector{false, true}));
+}
+
 }  // namespace
 }  // namespace moshpit
