@@ -207,8 +207,10 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   const std::optional<Tempo>& tempo = review.provenance.tempo;
   const bool is_in_group = tempo && !review.is_outside && is_shared(outcome);
   has_met_others_ = true;
-  if (is_in_group)
-    part.rule.observe(tempo->stride, tempo->position, outcome.report.rounds.size() == 1);
+  if (is_in_group) {
+    part.rule.observe(tempo->stride, tempo->position, last_position(plan_),
+                      outcome.report.rounds.size() == 1);
+  }
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
   const bool is_merged = is_in_group && counts && !review.is_behind;

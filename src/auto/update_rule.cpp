@@ -26,9 +26,11 @@ constexpr double straightness_of_progress = 0.1;
 constexpr double trends_of_progress = 4;
 // Below this, the latest cosines alone show an oscillation.
 constexpr double straightness_of_oscillation = -0.15;
-// In steps of the run. Like a learning rate, a momentum that is high from the start does lasting
-// harm.
+// In steps of the run. Like a learning rate, a gain that is high from the start does lasting harm,
+// and more so because the means are late.
 constexpr double steps_of_warm_up = 500;
+// A short run needs its gain sooner. Only the part that is the owners' momentum still takes as long.
+constexpr double largest_share_of_warm_up = 1.0 / 6;
 // In local steps. A shorter memory resonates with an optimizer's own momentum, as a larger lead
 // does, and a longer one keeps directions that are outdated. A longer period has none.
 constexpr double steps_of_momentum = 40;
@@ -42,6 +44,12 @@ double progress_at(double straightness, double lasting_straightness) {
   const double margin = std::min(lasting_straightness - straightness_by_chance,
                                  straightness - straightness_of_oscillation);
   return std::clamp(margin / straightness_of_progress, 0.0, 1.0);
+}
+
+double warmth_at(std::uint64_t position, std::uint64_t last_position) {
+  const double share = largest_share_of_warm_up * static_cast<double>(last_position);
+  const double steps = last_position > 0 ? std::min(share, steps_of_warm_up) : steps_of_warm_up;
+  return std::min(1.0, static_cast<double>(position) / steps);
 }
 
 double dot(const ChangeSketch& one, const ChangeSketch& other) {
@@ -88,7 +96,8 @@ std::optional<double> UpdateRule::follow_direction(const Stride& group) {
 // minimum and in any oscillation, and 1 on a straight path. At 0.25, as in noisy training that
 // still progresses, the mean gets one peer's length, as Adam's step on all batches would have. The
 // owners' momentum is smooth, and may raise the exponent to 1 while progress lasts.
-void UpdateRule::observe(const Stride& group, std::uint64_t position, bool has_momentum) {
+void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint64_t last_position,
+                         bool has_momentum) {
   if (group.steps <= 0) return;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
   const std::optional<double> cosine = follow_direction(group);
@@ -100,7 +109,8 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, bool has_m
   const double for_speed = std::clamp<double>(group.fastest_steps / group.steps, 1, shortfall);
   const double for_noise = std::max(1.0, shortfall / (for_speed * for_speed));
   const auto gain_with = [&](double trust) {
-    return std::min(largest_gain, for_speed * std::pow(for_noise, trust));
+    const double full = std::min(largest_gain, for_speed * std::pow(for_noise, trust));
+    return std::pow(full, warmth_at(position, last_position));
   };
   const double lasting =
       lasting_straightness_.add(straightness, trends_of_progress * turns_of_trend);
@@ -110,9 +120,8 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, bool has_m
   const double memory = std::min(steps_of_momentum, share_of_the_past * steps);
   renewal_ = memory > group.fastest_steps ? group.fastest_steps / memory : 1;
   const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
-  const double warmth = std::min(1.0, steps / steps_of_warm_up);
   gain_of_lead_ = gain_with(has_momentum ? renewal_ * trust : trust);
-  gain_ = gain_with(std::max(trust, warmth * progress_));
+  gain_ = gain_with(std::max(trust, warmth_at(position, 0) * progress_));
 }
 
 // The owners' momentum reaches the weights only by the pull. After a long period, all of the way

@@ -51,7 +51,9 @@ class UpdateRule {
   // What this peer tells its group, after so many local steps have made that change.
   Stride report(const ChangeSketch& change, std::uint64_t steps);
   // The group has averaged at this position. On a grid its owners change, and keep no momentum.
-  void observe(const Stride& group, std::uint64_t position, bool has_momentum);
+  // An endless run has the last position 0.
+  void observe(const Stride& group, std::uint64_t position, std::uint64_t last_position,
+               bool has_momentum);
 
   Merge merge() const;
   Carry carry() const;

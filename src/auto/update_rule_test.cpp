@@ -18,6 +18,7 @@ struct RuleFleet {
   bool turns_back = false;  // in every other turn
   bool has_momentum = true;
   std::uint64_t position = 1000;
+  std::uint64_t last_position = 0;
 
   double gain() const { return mean_of(&UpdateRule::gain); }
   double pull() const {
@@ -50,7 +51,7 @@ struct RuleFleet {
         }
         group.add(rules[peer].report(change, steps[peer]), count / all);
       }
-      for (UpdateRule& rule : rules) rule.observe(group, position, has_momentum);
+      for (UpdateRule& rule : rules) rule.observe(group, position, last_position, has_momentum);
       sum += turn < turns ? 0 : figure(rules[0]);
     }
     return sum / turns;
@@ -95,10 +96,22 @@ TEST(UpdateRule, TheLeadAndTheOwnersMomentumTogetherMakeTheGain) {
   }
 }
 
+TEST(UpdateRule, TheGainIsWarmedUpOverASixthOfTheRunAtMost) {
+  const auto gain_at = [](std::uint64_t position, std::uint64_t last) {
+    return RuleFleet{.steps = {4, 2, 1, 1}, .position = position, .last_position = last}.gain();
+  };
+  const double full = gain_at(500, 0);
+  EXPECT_EQ(gain_at(0, 600), 1);
+  EXPECT_NEAR(gain_at(50, 600), std::sqrt(full), 0.01);
+  EXPECT_NEAR(gain_at(100, 600), full, 0.01);
+  EXPECT_NEAR(gain_at(250, 1'000'000), std::sqrt(full), 0.01);
+}
+
 TEST(UpdateRule, TheOwnersMomentumIsWarmedUp) {
   RuleFleet fleet{.drift = 0.25, .noise = 2};
   const double late = fleet.gain();
   fleet.position = 10;
+  fleet.last_position = 60;
   const double early = fleet.gain();
   fleet.has_momentum = false;
   EXPECT_EQ(early, fleet.gain());
@@ -123,8 +136,8 @@ TEST(UpdateRule, ANewcomerHasThePullOfTheOthers) {
   const Stride group{{1}, 4, 4, 1, 0.8F};
   UpdateRule member;
   UpdateRule newcomer;
-  for (int turn = 0; turn < 20; ++turn) member.observe(group, 1000, true);
-  newcomer.observe(group, 1000, true);
+  for (int turn = 0; turn < 20; ++turn) member.observe(group, 1000, 0, true);
+  newcomer.observe(group, 1000, 0, true);
   EXPECT_EQ(newcomer.merge().pull, member.merge().pull);
 }
 
