@@ -37,6 +37,7 @@ TEST(LocalWeights, TheAveragingSideMayRunBetweenTheFragmentsOfALargeModel) {
   plan.fragments = 2;
   const FragmentShapes shapes(plan);
   std::vector<OwnChange> changes;
+  changes.reserve(plan.fragments);
   for (std::uint32_t i = 0; i < plan.fragments; ++i) {
     changes.emplace_back(shapes.range(i), shapes.chunks(i),
                          std::vector<float>(shapes.range(i).size()));

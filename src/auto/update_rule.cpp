@@ -29,7 +29,7 @@ constexpr double straightness_of_oscillation = -0.15;
 // In steps of the run. Like a learning rate, a gain that is high from the start does lasting harm,
 // and more so because the means are late.
 constexpr double steps_of_warm_up = 500;
-// A short run needs its gain sooner. Only the part that is the owners' momentum still takes as long.
+// A short run needs its gain sooner. Only the owners' momentum still takes as long.
 constexpr double largest_share_of_warm_up = 1.0 / 6;
 // In local steps. A shorter memory resonates with an optimizer's own momentum, as a larger lead
 // does, and a longer one keeps directions that are outdated. A longer period has none.

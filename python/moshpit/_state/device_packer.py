@@ -21,6 +21,7 @@ from moshpit._state.tensors import is_plain
 LEAST_PARAMETERS = 2**19  # below that, copying the weights takes less than launching the kernels
 _LARGEST_SLAB = 2**24  # values
 _WORKING_VALUES = 0.875  # a parameter: with the anchor, tables and messages that makes 8 bytes
+_MOST_SLABS = 11  # of a small model, whose pieces are no larger than a slab
 _TEMPORARY_PIECES = 2  # what storing a piece of a tensor allocates
 _HEADROOM = 1.1  # over training's peak memory, for fragmentation
 _TRIAL = range(0)
@@ -31,10 +32,9 @@ class DevicePacker:
                  sum_of_ranks: Callable[[float], float]) -> None:
         self._device, self._parameters, self._sum_of_ranks = device, parameters, sum_of_ranks
         working = int(_WORKING_VALUES * parameters)
-        piece = min(FLAT_SIZE, working // (MATRICES + _TEMPORARY_PIECES + 1))
-        self._temporary = _TEMPORARY_PIECES * piece
-        largest = piece if piece < FLAT_SIZE else (working - self._temporary) // MATRICES
-        self._slab_rows = min(_LARGEST_SLAB, largest) // BLOCK
+        fitting = (working - _TEMPORARY_PIECES * FLAT_SIZE) // MATRICES
+        slab = min(_LARGEST_SLAB, max(fitting, parameters // _MOST_SLABS))
+        self._slab_rows, self._temporary = slab // BLOCK, _TEMPORARY_PIECES * min(slab, FLAT_SIZE)
         self._slabs: dict[range, dict[Slab, RowKernels]] = {}
         self._room: Optional[Tensor] = None
         self._constants: Optional[Constants] = None
