@@ -9,10 +9,20 @@
 #include "auto/fragment_shapes.hpp"
 #include "auto/pass_kernels.hpp"
 #include "base/parallel.hpp"
+#include "base/random.hpp"
 #include "codec/chunk_packer.hpp"
+#include "codec/look_ahead.hpp"
 
 namespace moshpit {
 namespace {
+
+// A core can wait for about so many cache lines while it goes on computing.
+void fetch_half_of_next(const float* stretch, std::size_t half) {
+  constexpr std::size_t line = 64;
+  constexpr std::size_t bytes = sizeof(StretchValues) / 2;
+#pragma GCC unroll 16
+  for (std::size_t i = 0; i < bytes; i += line) look_ahead(stretch, (2 + half) * bytes + i);
+}
 
 // The part of a pass that one thread makes.
 class ChunkPasses {
@@ -24,11 +34,14 @@ class ChunkPasses {
     const std::vector<Stretch> stretches = stretches_of(shape);
     begin_chunk(chunk, stretches);
     float* const in_place = weights_.floats_at(pass_.range.begin + offset_, shape.elements);
+    std::uint16_t* const halves = weights_.bf16_at(pass_.range.begin + offset_, shape.elements);
     for (std::span<const Stretch> rest = stretches; !rest.empty();) {
       const std::span<const Stretch> bundle = take_bundle(rest);
       const std::size_t size = bundle.back().first + bundle.back().size - bundle[0].first;
       if (in_place != nullptr) {
         pass_over(bundle, {in_place + bundle[0].first, size});
+      } else if (halves != nullptr && !pass_.overwrites) {
+        pass_over_bf16(bundle, {halves + bundle[0].first, size});
       } else {
         pass_over_converted(bundle, size);
       }
@@ -50,6 +63,15 @@ class ChunkPasses {
     add_term(under_way_, stretches, pass_.under_way.at(chunk), -1);
     packer_.emplace(stretches, pass_.order.codec,
                     pass_.order.seed + static_cast<std::uint32_t>(chunk));
+  }
+
+  void pass_over_bf16(std::span<const Stretch> bundle, std::span<std::uint16_t> halves) {
+    const std::span<float> own(converted_.data(), halves.size());
+    widen_bf16(halves.data(), own);
+    pass_over(bundle, own);
+    if (!pass_.changes_weights()) return;
+    Random random(pass_.rounding_seed + pass_.range.begin + offset_ + bundle[0].first);
+    round_to_bf16(own, random.next(), halves.data());
   }
 
   void pass_over_converted(std::span<const Stretch> bundle, std::size_t size) {
@@ -75,10 +97,12 @@ class ChunkPasses {
 
   void apply(std::span<const Stretch> bundle, std::span<float> own) {
     const std::size_t first = bundle[0].first;
-    for (const Stretch& one : bundle) {
+    fetch_half_of_next(&pass_.anchor[offset_ + first], 0);
+    for (const Stretch& one : bundle)
       unpack_sum(means_, one, {}, {&unpacked_.means[one.first - first], one.size});
+    fetch_half_of_next(&pass_.anchor[offset_ + first], 1);
+    for (const Stretch& one : bundle)
       unpack_sum(pulls_, one, {}, {&unpacked_.pulled[one.first - first], one.size});
-    }
     apply_means(pass_, offset_ + first, own, unpacked_);
     for (const Stretch& one : bundle) {
       rest_.add(offset_ + one.first, {&unpacked_.pulled[one.first - first], one.size});
@@ -90,7 +114,12 @@ class ChunkPasses {
     squares_ += read_change(own, &pass_.anchor[offset_ + stretch.first], room_);
     change_.add(offset_ + stretch.first, change);
     for (ChunkUnpacker& sent : under_way_) sent.next(stretch, change, change);
-    if (!packer_ || packer_->add(stretch, change, own.data())) return;
+    // Converted weights are in the cache, so the packer fetches more of the anchor instead.
+    const std::size_t next = offset_ + stretch.first + stretch.size;
+    const bool is_converted = own.data() == converted_.data();
+    const bool has_next = next + stretch.size <= pass_.anchor.size();
+    const float* const source = is_converted && has_next ? &pass_.anchor[next] : own.data();
+    if (!packer_ || packer_->add(stretch, change, source)) return;
     squares_ = HUGE_VAL;
     packer_.reset();
   }

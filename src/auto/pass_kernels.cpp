@@ -32,7 +32,6 @@ float share_not_undone(MeanOperands in, double mean_pull) {
   EightFloats products{};
   EightFloats squares{};
   for (std::size_t line = 0; line < in.size; line += cache_line) {
-    fetch_next(in.anchor + line);
     for (const std::size_t i : {line, line + 8}) {
       const EightFloats back =
           eight_at(in.anchor + i) - eight_at(in.weights + i) - eight_at(in.moved + i);

@@ -77,19 +77,10 @@ void copy_elements(const TensorView& tensor, std::size_t first, std::span<std::b
   copy_rows<sizeof(std::uint16_t)>(tensor, first, flat, way);
 }
 
-// The usual kind of 16-bit tensor has loops of its own. Null for others.
+// Null for other tensors.
 std::uint16_t* contiguous_bf16(const TensorView& tensor) {
   const bool is_such = tensor.type == Codec::bf16 && is_contiguous(tensor);
   return is_such ? static_cast<std::uint16_t*>(tensor.data) : nullptr;
-}
-
-void widen_bf16(const std::uint16_t* halves, std::span<float> out) {
-  with_wide_vectors([=] {
-    for (std::size_t i = 0; i < out.size(); ++i)
-      out[i] = std::bit_cast<float>(std::uint32_t{halves[i]} << 16U);
-  });
-  constexpr std::size_t line = 64;
-  for (std::size_t i = 0; i < bytes_ahead; i += line) look_ahead(halves + out.size(), i);
 }
 
 void read_tensor(const TensorView& tensor, std::size_t first, std::span<float> out) {
@@ -134,11 +125,8 @@ void round_at_random(std::span<const float> values, Codec type, std::uint64_t dr
 
 void write_at_random(const TensorView& tensor, std::size_t first, std::span<float> values,
                      std::uint64_t draw) {
-  if (auto* const halves = contiguous_bf16(tensor)) {
-    return round_at_random(values, Codec::bf16, draw, [=](std::size_t i, std::uint32_t bits) {
-      halves[first + i] = static_cast<std::uint16_t>(bits >> 16U);
-    });
-  }
+  if (auto* const halves = contiguous_bf16(tensor))
+    return round_to_bf16(values, draw, halves + first);
   round_at_random(values, tensor.type, draw, [=](std::size_t i, std::uint32_t bits) {
     values[i] = std::bit_cast<float>(bits);
   });
@@ -146,6 +134,21 @@ void write_at_random(const TensorView& tensor, std::size_t first, std::span<floa
 }
 
 }  // namespace
+
+void widen_bf16(const std::uint16_t* halves, std::span<float> out) {
+  with_wide_vectors([=] {
+    for (std::size_t i = 0; i < out.size(); ++i)
+      out[i] = std::bit_cast<float>(std::uint32_t{halves[i]} << 16U);
+  });
+  constexpr std::size_t line = 64;
+  for (std::size_t i = 0; i < bytes_ahead; i += line) look_ahead(halves + out.size(), i);
+}
+
+void round_to_bf16(std::span<const float> values, std::uint64_t draw, std::uint16_t* halves) {
+  round_at_random(values, Codec::bf16, draw, [=](std::size_t i, std::uint32_t bits) {
+    halves[i] = static_cast<std::uint16_t>(bits >> 16U);
+  });
+}
 
 WeightMemory::WeightMemory(std::vector<TensorView> tensors) : tensors_(std::move(tensors)) {
   for (TensorView& tensor : tensors_) {
@@ -180,11 +183,19 @@ void WeightMemory::for_each_tensor(std::size_t first, std::span<float> values, V
   }
 }
 
-float* WeightMemory::floats_at(std::size_t first, std::size_t count) const {
+void* WeightMemory::contiguous_at(std::size_t first, std::size_t count, Codec type) const {
   const auto end = std::ranges::upper_bound(starts_, first);
   const TensorView& one = tensors_[static_cast<std::size_t>(end - starts_.begin()) - 1];
-  if (one.type != Codec::fp32 || !is_contiguous(one) || first + count > *end) return nullptr;
-  return static_cast<float*>(one.data) + (first - end[-1]);
+  if (one.type != type || !is_contiguous(one) || first + count > *end) return nullptr;
+  return contiguous_bytes(one, first - end[-1], count).data();
+}
+
+float* WeightMemory::floats_at(std::size_t first, std::size_t count) const {
+  return static_cast<float*>(contiguous_at(first, count, Codec::fp32));
+}
+
+std::uint16_t* WeightMemory::bf16_at(std::size_t first, std::size_t count) const {
+  return static_cast<std::uint16_t*>(contiguous_at(first, count, Codec::bf16));
 }
 
 std::span<float> WeightMemory::read(std::size_t first, std::span<float> room) const {

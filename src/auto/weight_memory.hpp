@@ -14,6 +14,10 @@
 
 namespace moshpit {
 
+// Contiguous bf16, the usual kind of 16-bit tensor, has loops of its own. `draw` is a random number.
+void widen_bf16(const std::uint16_t* halves, std::span<float> out);
+void round_to_bf16(std::span<const float> values, std::uint64_t draw, std::uint16_t* halves);
+
 class WeightMemory {
  public:
   explicit WeightMemory(std::vector<TensorView> tensors);
@@ -23,6 +27,8 @@ class WeightMemory {
 
   // Null unless these values lie there as consecutive floats. Requires: count > 0.
   float* floats_at(std::size_t first, std::size_t count) const;
+  // The same for bf16.
+  std::uint16_t* bf16_at(std::size_t first, std::size_t count) const;
   // The room.size() values from `first` on: in their own memory if they lie there as consecutive
   // floats, and otherwise in the room.
   std::span<float> read(std::size_t first, std::span<float> room) const;
@@ -33,6 +39,7 @@ class WeightMemory {
   void write(std::size_t first, std::span<float> values, std::optional<std::uint64_t> seed) const;
 
  private:
+  void* contiguous_at(std::size_t first, std::size_t count, Codec type) const;
   template <class Visit>
   void for_each_tensor(std::size_t first, std::span<float> values, Visit visit) const;
 
