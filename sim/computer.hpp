@@ -53,6 +53,7 @@ class Computer {
   // From where its connections come, as the other sees it.
   Address address_for(const Computer& other) const;
   const Credentials& credentials() const { return *credentials_; }
+  const HostOptions& options() const { return options_; }
   const ComputeCosts& costs() const { return options_.costs; }
   Condition condition() const { return condition_; }
   bool running() const { return condition_ == Condition::running; }

@@ -43,7 +43,9 @@ void Network::attach(Computer& computer) {
 std::size_t Network::window_between(Computer& from, Computer& to) const {
   const double rate = std::min(from.wire(Direction::up).bytes_per_second(),
                                to.wire(Direction::down).bytes_per_second());
-  const Duration round_trip = model_.latency_max + model_.latency_min;
+  const Duration between_sites =
+      carrier(from, to).options().delay + carrier(to, from).options().delay;
+  const Duration round_trip = model_.latency_max + model_.latency_min + 2 * between_sites;
   return receive_buffer + static_cast<std::size_t>(rate * seconds(round_trip));
 }
 
@@ -137,6 +139,7 @@ void Network::hang_up(Computer& computer) {
 }
 
 void Network::silence(Computer& computer) {
+  MOSHPIT_ASSERT(!computer.options().gateway);
   for (const LinkEnd end : computer.ends()) {
     end->end_sent = true;
     // What has not left the wire never will.

@@ -113,6 +113,7 @@ class Network {
   void deliver_frame(LinkEnd to, Bytes frame);
   void record(const Computer& from, Computer& to, ByteView frame);
 
+  Computer& carrier(Computer& own, const Computer& other) const;
   std::int64_t clogging(const Computer& one, const Computer& other) const;
   Duration draw_latency(Computer& from, const Computer& to);
   Duration draw_delay(Computer& from, const Computer& to, std::size_t bytes);

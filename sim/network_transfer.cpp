@@ -32,6 +32,12 @@ void enter(Agenda::Kind kind, LinkEnd end, Time time) {
 
 }  // namespace
 
+// Whose wires a frame passes at this end of its way.
+Computer& Network::carrier(Computer& own, const Computer& other) const {
+  const std::optional<std::uint32_t>& gateway = own.options().gateway;
+  return gateway && gateway != other.options().gateway ? *in_order_.at(*gateway) : own;
+}
+
 // Of one host for itself, or of the way between two.
 std::int64_t Network::clogging(const Computer& one, const Computer& other) const {
   if (clogs_.empty()) return 1;
@@ -191,10 +197,11 @@ void Network::post(LinkEnd from, Step step, Bytes bytes, Priority priority) {
 // many small frames get no more of the wire than few large ones.
 void Network::set_out(LinkEnd from, bool first) {
   Computer& computer = *from->computer;
-  Wire& up = computer.wire(Direction::up);
+  const Computer& other = *from.other()->computer;
+  Computer& sender = carrier(computer, other);
+  Wire& up = sender.wire(Direction::up);
   Parcel& parcel = from->leaving.front();
   const std::size_t bytes = parcel.load;
-  const Computer& other = *from.other()->computer;
   // A clogged way between two slows the frames down here, where no other link pays for it.
   const Duration duration =
       up.time_of(bytes) * clogging(computer, computer) * clogging(computer, other);
@@ -202,7 +209,7 @@ void Network::set_out(LinkEnd from, bool first) {
   parcel.set_out = now;
   if (first && bytes <= packet_size) return depart(from, up.pass(now, now, duration));
   up.begin(now, now, from, duration);
-  enter_turn(computer, Direction::up);
+  enter_turn(sender, Direction::up);
 }
 
 // The first that is leaving.
@@ -214,8 +221,12 @@ void Network::depart(LinkEnd from, Time time) {
   parcel.departure = time;
   parcel.arrival = time;
   const int hops = parcel.step == Step::welcome ? welcome_hops : 1;
+  const Computer& sender = carrier(*from->computer, *to->computer);
+  const Duration between_sites =
+      sender.options().delay + carrier(*to->computer, *from->computer).options().delay;
+  if (sender.wire(Direction::up).next()) parcel.arrival += sender.options().queue;
   for (int hop = 0; hop < hops; ++hop) {
-    parcel.arrival += draw_delay(*from->computer, *to->computer, parcel.load);
+    parcel.arrival += between_sites + draw_delay(*from->computer, *to->computer, parcel.load);
   }
   if (is_near(to)) return come(to, std::move(parcel));
   mail({to, std::move(parcel), {}});
@@ -229,7 +240,7 @@ void Network::come(LinkEnd to, Parcel parcel) {
 }
 
 void Network::enter_turn(Computer& computer, Direction direction) {
-  const auto time = computer.wire(direction).missing_entry();
+  const auto time = computer.wire(direction).missing_entry(computer.now());
   if (!time) return;
   const auto side = static_cast<std::uint8_t>(direction);
   computer.shard().agenda.enter({*time, computer.index(), Agenda::Kind::turn, side});
@@ -291,10 +302,11 @@ void Network::arrive(LinkEnd to) {
 bool Network::land(LinkEnd to) {
   Parcel& first = to->coming.front();
   Computer& computer = *to->computer;
-  Wire& down = computer.wire(Direction::down);
+  Computer& receiver = carrier(computer, *to.other()->computer);
+  Wire& down = receiver.wire(Direction::down);
   const Time now = computer.now();
   const Duration duration = down.time_of(first.load) * clogging(computer, computer);
-  const Computer& sender = *to.other()->computer;
+  const Computer& sender = carrier(*to.other()->computer, computer);
   const Duration coming = model_.frames_flow
                               ? first.departure - first.set_out
                               : std::min(duration, sender.wire(Direction::up).time_of(first.load));
@@ -310,7 +322,7 @@ bool Network::land(LinkEnd to) {
   }
   first.arrival = Time::max();
   down.begin(since, now, to, duration);
-  enter_turn(computer, Direction::down);
+  enter_turn(receiver, Direction::down);
   return false;
 }
 

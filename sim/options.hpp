@@ -49,6 +49,15 @@ struct HostOptions {
   bool real_signatures = false;
   bool has_forwarded_port = false;  // of its house's router, so anybody can dial it
   bool keeps_ports = false;  // its NAT does, so that a hole can be punched to another such host
+
+  // The index of a host that stands for its site's link. Frames to and from hosts with another
+  // gateway share that host's wires instead of passing this one's. Requires: a world without
+  // threads, in which this host does not vanish.
+  std::optional<std::uint32_t> gateway = std::nullopt;
+  // Of a gateway: what it adds to each frame's latency, and to that of a frame which finds its
+  // uplink busy.
+  Duration delay{0};
+  Duration queue{0};
 };
 
 }  // namespace moshpit::sim

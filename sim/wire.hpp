@@ -71,9 +71,9 @@ class Wire {
   void clear() { turns_ = {}; }
 
   // For the agenda: the time of an entry that next() still needs, if it has none so early. An entry
-  // that comes too early is no harm.
-  std::optional<Time> missing_entry() {
-    const auto time = next();
+  // that comes too early is no harm. One in the past would be moved, and no longer be expected.
+  std::optional<Time> missing_entry(Time now) {
+    const auto time = next() ? std::optional(std::max(*next(), now)) : std::nullopt;
     if (!time || (entry_ && *entry_ <= *time)) return std::nullopt;
     return entry_ = time;
   }

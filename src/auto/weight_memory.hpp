@@ -14,7 +14,7 @@
 
 namespace moshpit {
 
-// Contiguous bf16, the usual kind of 16-bit tensor, has loops of its own. `draw` is a random number.
+// Contiguous bf16, the usual kind of 16-bit tensor, has loops of its own. `draw` is random.
 void widen_bf16(const std::uint16_t* halves, std::span<float> out);
 void round_to_bf16(std::span<const float> values, std::uint64_t draw, std::uint16_t* halves);
 
