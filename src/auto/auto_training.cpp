@@ -151,7 +151,9 @@ void AutoTraining::end_turn(StepOutcome outcome, Duration computing) {
     is_level = is_in_group && !is_outside_ && !review->is_behind;
   }
   timetable_.turn_ended(outcome, computing);
+  const bool came_back = outcome.report.rounds.empty();
   turns_.settle(std::move(outcome));
+  if (came_back) timetable_.turn_came_back(turns_.latest_step());
   if (is_level) forgiven_work_ = work() + periods_forgiven * replica_.step_work();
 }
 

@@ -62,6 +62,10 @@ class Timetable {
   bool saves_work() const;
   Duration wait_before_closing() const;
   void turn_ended(const StepOutcome& outcome, Duration computing);
+  // A step has come back without rounds, so the one after `latest_step` is still to be made.
+  void turn_came_back(std::uint64_t latest_step) {
+    latest_fragment_ = fragment_at(plan_, latest_step);
+  }
   // This peer has got the state of that step in another way. Its local work may be lost.
   void state_arrived(std::uint64_t step, bool keeps_work, Time now);
   // The same before its first step.
