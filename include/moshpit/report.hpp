@@ -27,6 +27,10 @@ struct RoundTime {
 inline constexpr std::size_t group_size_limit = 256;
 using MemberSet = std::bitset<group_size_limit>;
 
+// For each member of a group, the index of the first member of its site. Empty if all members are
+// in one site, or each is in its own.
+using Sites = std::vector<std::uint16_t>;
+
 enum class RoundOutcome {
   averaged,  // a group was assembled and at least one chunk was averaged with somebody else
   alone,     // nobody else came to this peer's group
@@ -104,6 +108,7 @@ struct RoundReport {
   Duration deadline{0};                // of the all-reduce, fixed when the group was assembled
   Duration reducing{0};                // from then until the results were in the vector
   RoundPhases phases;                  // of it
+  Sites sites{};
 };
 
 struct StepReport {

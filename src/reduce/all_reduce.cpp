@@ -135,6 +135,7 @@ RoundLimits AllReduce::limits(const Group& group, std::size_t elements) const {
     const Duration round_trip = network_.round_trip(member.id).value_or(Duration{0});
     measured.round_trip = std::max(measured.round_trip, round_trip);
   }
+  if (overlaps_) measured.busy = busy_times_.longest();
   return round_limits(measured);
 }
 
@@ -147,6 +148,7 @@ RoundPlan AllReduce::plan(const Group& group, std::size_t elements, RoundLimits 
   plan.codec = codec_;
   for (const Contact& member : group.members) plan.owners.push_back(member.is_host());
   plan.shares = shares_of(group);
+  plan.sites = group.sites;
   const auto chunk_bytes =
       static_cast<double>(encoded_size(codec_, ChunkLayout(elements).chunk_elements()));
   plan.window = window_.value_or(send_window(group.size(), chunk_bytes * network_.bulk_weight()));
@@ -158,7 +160,6 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   let_go_before(group);
   let_go_of_surplus();  // they may hold the spare values too
   RoundPlan terms = plan(group, vector.size(), limits);
-  const bool may_own = terms.owners[group.self];
   const double part = terms.shares[group.self] * static_cast<double>(group.size());
   terms.spare = spare_.take();
   auto round = std::make_unique<Round>(network_, group, std::move(terms), vector);
@@ -169,13 +170,14 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   co_await round->assign(vector);
   if (!before.empty()) keep_spare(std::move(before), vector.values);
   RoundReport report = round->report();
+  busy_times_.learn(report, limits);
   most_buffered_ = round->reducer().counters().most_buffered;
   const std::uint64_t moved = std::max(report.bytes_sent, report.bytes_received);
   const RoundTraffic& traffic = round->traffic();
   goodput_.learn(traffic.on_the_wire(moved), report.reducing);
   // Deadlines follow what a peer says of its line: one that never owns anything, or came to no end,
   // takes what it has seen as it is.
-  const bool compares = may_own && round->reducer().finished();
+  const bool compares = group.members[group.self].is_host() && round->reducer().finished();
   const bool is_mixed = learn_beside_relays(network_, tasks_, bandwidth_, group, traffic);
   if (!is_mixed) bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
   if (round->reducer().finished()) go_on_answering(std::move(round));

@@ -98,6 +98,7 @@ class AllReduce final : public Service {
   bool overlaps_ = false;
   Time latest_chunk_{};
   Goodput goodput_;
+  BusyTimes busy_times_;
   MeasuredBandwidth bandwidth_;
   EarlyFrames early_;
   Event early_came_;

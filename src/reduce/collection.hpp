@@ -10,9 +10,14 @@
 #include <vector>
 
 #include "base/bytes.hpp"
+#include "codec/by_tensor.hpp"
 #include "moshpit/report.hpp"
+#include "wire/chunk.hpp"
 
 namespace moshpit {
+
+// A contribution, or a site's mean with the weight of all its contributors.
+WeightedChunk term_of(const ChunkView& chunk);
 
 class Collection {
  public:
@@ -25,6 +30,9 @@ class Collection {
   const MemberSet& members() const { return members_; }
   // In member order.
   const std::vector<Entry>& entries() const { return entries_; }
+
+  // Whose values the entries hold. A site's mean holds those of several members.
+  MemberSet contributors() const;
 
   // False if the member is in already.
   bool add(std::size_t member, Bytes frame);

@@ -27,6 +27,15 @@ double mean_weight(std::span<const WeightedChunk> contributions) {
   return std::min(largest, total_weight(contributions) / static_cast<double>(contributions.size()));
 }
 
+double mean_weight(std::span<const WeightedChunk> contributions, std::size_t contributors,
+                   double weight_limit) {
+  const double each = mean_weight(contributions);
+  if (contributors == contributions.size()) return each;
+  const double share =
+      static_cast<double>(contributions.size()) / static_cast<double>(contributors);
+  return std::min(each * share, weight_limit);
+}
+
 bool weighted_mean(std::span<const WeightedChunk> contributions, std::span<float> out,
                    ChunkTensors tensors) {
   const double total = total_weight(contributions);

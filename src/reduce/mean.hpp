@@ -10,6 +10,9 @@ namespace moshpit {
 
 // The mean weight of the contributors, never above the largest of them; 0 if there is none.
 double mean_weight(std::span<const WeightedChunk> contributions);
+// The same if some of them are the means of several contributors, who are so many in all.
+double mean_weight(std::span<const WeightedChunk> contributions, std::size_t contributors,
+                   double weight_limit);
 
 // out[i] = sum(weight * value[i]) / sum(weight), summed in the given order.
 //

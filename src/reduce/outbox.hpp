@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/bytes.hpp"
+#include "wire/frame.hpp"
 
 namespace moshpit {
 
@@ -13,7 +14,10 @@ struct Outbox {
   std::deque<Bytes> notes;
   std::deque<std::size_t> results;        // chunks
   std::deque<std::size_t> contributions;  // chunks
-  bool empty() const { return notes.empty() && results.empty() && contributions.empty(); }
+  std::deque<Frame> site_means;
+  bool empty() const {
+    return notes.empty() && results.empty() && contributions.empty() && site_means.empty();
+  }
 
   std::size_t unanswered = 0;  // contributions in the send window
   bool result_next = false;

@@ -6,8 +6,9 @@
 
 namespace moshpit {
 
-PackedRound::PackedRound(const WeightedVector& vector)
+PackedRound::PackedRound(const WeightedVector& vector, double weight_limit)
     : vector_(&vector),
+      weight_limit_(weight_limit),
       layout_(vector.size()),
       tensor_starts_(vector.tensor_starts),
       results_(layout_.count()),
@@ -19,7 +20,7 @@ ChunkShape PackedRound::shape_of(std::size_t chunk) const {
 
 bool PackedRound::is_sound(const ChunkView& chunk) const {
   const ChunkHeader& header = chunk.header;
-  if (header.kind == ChunkKind::result && header.weight == 0) return chunk.values.empty();
+  if (header.kind != ChunkKind::contribution && header.weight == 0) return chunk.values.empty();
   return header.elements == layout_.size(header.chunk) &&
          is_packed(shape_of(header.chunk), header.codec, chunk.values);
 }
@@ -33,25 +34,39 @@ Frame PackedRound::contribution(ChunkHeader header) const {
 }
 
 void PackedRound::reduce(const Collection& collection, ChunkHeader& header) {
+  const Reduction how{header.codec, vector_->rotation_seed + header.chunk, nullptr, vector_->carry};
+  results_[header.chunk] = mean_of(collection, header, how);
+}
+
+// A deputy sends its rounding error later, as an owner does, but the momentum is the owner's alone.
+// With a rotation of its own, its error is independent of the owner's.
+Frame PackedRound::site_mean(const Collection& collection, ChunkHeader header) {
+  const std::uint32_t seed = vector_->rotation_seed + header.chunk + ((header.sender + 1U) << 20U);
+  Reduction how{header.codec, seed, nullptr, vector_->carry};
+  how.carry.of_sum = 0;
+  const PackedChunk mean = mean_of(collection, header, how);
+  return {chunk_frame(header), mean.bytes};
+}
+
+PackedChunk PackedRound::mean_of(const Collection& collection, ChunkHeader& header, Reduction how) {
   const std::size_t chunk = header.chunk;
   std::vector<WeightedChunk> all;
   double total = 0;
   for (const auto& [member, frame] : collection.entries()) {
     const PackedChunk& own = vector_->packed.chunks[chunk];
     const auto sent = decode_chunk(frame);  // this member's frame is empty
-    all.push_back(sent ? WeightedChunk{sent->header.codec, sent->values, sent->header.weight}
+    all.push_back(sent ? term_of(*sent)
                        : WeightedChunk{own.codec, own.bytes.view(), vector_->weights[chunk]});
     total += all.back().weight;
   }
-  header.weight = mean_weight(all);
-  if (header.weight == 0) return;
+  header.weight = mean_weight(all, header.contributors.count(), weight_limit_);
+  if (header.weight == 0) return {};
   header.elements = static_cast<std::uint32_t>(layout_.size(chunk));
   for (WeightedChunk& one : all) one.weight /= total;
-  Reduction how{header.codec, vector_->rotation_seed + header.chunk, nullptr, vector_->carry};
   if (!vector_->owner_residuals.empty()) {
     how.residual = &(residuals_[chunk] = std::exchange(vector_->owner_residuals[chunk], {}));
   }
-  results_[chunk] = moshpit::reduce(shape_of(chunk), all, how);
+  return moshpit::reduce(shape_of(chunk), all, how);
 }
 
 void PackedRound::keep(const ChunkView& result) {

@@ -1,6 +1,6 @@
 // PackedRound: the values of a round whose vector is packed, at one member. It takes the place of
-// Contribution and Results. Nothing is unpacked but the chunks of which this member is the author.
-// Pure.
+// Contribution and Results. Nothing is unpacked but the chunks of which this member is the author
+// or a deputy. Pure.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace moshpit {
 class PackedRound {
  public:
   // The vector outlives it, and does not change until the round is settled.
-  explicit PackedRound(const WeightedVector& vector);
+  PackedRound(const WeightedVector& vector, double weight_limit);
 
   // Each member packs in a codec of its own choice. Requires: the header names a chunk.
   bool is_sound(const ChunkView& chunk) const;
@@ -28,6 +28,8 @@ class PackedRound {
   // Makes the result of which this member is the author, in the header's codec. Sets the header's
   // weight and its number of elements.
   void reduce(const Collection& collection, ChunkHeader& header);
+  // The same for the mean of the site whose deputy this member is.
+  Frame site_mean(const Collection& collection, ChunkHeader header);
   // Requires: is_sound().
   void keep(const ChunkView& result);
   // These require that the chunk has a result with this header.
@@ -36,12 +38,14 @@ class PackedRound {
 
  private:
   ChunkShape shape_of(std::size_t chunk) const;
+  PackedChunk mean_of(const Collection& collection, ChunkHeader& header, Reduction how);
 
   const WeightedVector* vector_;
+  double weight_limit_;
   ChunkLayout layout_;
   std::vector<std::size_t> tensor_starts_;  // a copy: a finished round outlives its vector
   std::vector<PackedChunk> results_;
-  std::vector<std::vector<float>> residuals_;  // of the results that this member has made
+  std::vector<std::vector<float>> residuals_;  // of the means that this member has made
 };
 
 }  // namespace moshpit

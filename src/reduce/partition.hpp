@@ -27,6 +27,7 @@ class Partition {
   const Slice& slice(std::size_t member) const { return slices_[member]; }
   std::size_t owner(std::size_t chunk) const { return owner_of_[chunk]; }
   std::size_t members() const { return slices_.size(); }
+  std::size_t chunks() const { return owner_of_.size(); }
 
  private:
   std::vector<Slice> slices_;

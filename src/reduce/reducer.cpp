@@ -34,9 +34,11 @@ Reducer::Reducer(RoundPlan plan, const WeightedVector& vector, Time now)
       unblocked_at_(now),
       losses_(plan_.owners.size()) {
   MOSHPIT_ASSERT(plan_.self < members() && members() <= group_size_limit);
+  if (!plan_.sites.empty())
+    routes_.emplace(plan_.self, plan_.sites, plan_.owners, ballots_.partition());
   // It is wanted from the beginning for means of fp32, and for what other codecs round off.
   if (!vector.packed.empty()) {
-    packed_.emplace(vector);
+    packed_.emplace(vector, plan_.weight_limit);
   } else if (results_.in_place()) {
     results_.make_room(std::move(plan_.spare));
   } else {
@@ -85,6 +87,10 @@ void Reducer::take_chunk(std::size_t from, Bytes frame, Time now) {
     if (is_result(*chunk)) return distrust(from, *std::move(sentence));
     return refuse(from, *std::move(sentence));
   }
+  if (!routes_ && chunk->header.kind == ChunkKind::site_mean) {
+    ++counters_.late;
+    return;
+  }
   if (is_result(*chunk)) return take_result(from, *chunk, std::move(frame));
   take_contribution(from, *chunk, std::move(frame));
 }
@@ -105,6 +111,7 @@ std::optional<std::string> Reducer::objection(std::size_t from, const ChunkView&
                                        : objection_to_contribution(from, chunk)) {
     return sentence;
   }
+  if (auto sentence = objection_to_route(from, chunk)) return sentence;
   return objection_to_values(chunk);
 }
 
@@ -116,7 +123,7 @@ std::optional<std::string> Reducer::objection_to_contribution(std::size_t from,
   if (chunk.header.ballot != Ballot{}) return "sent a contribution with a take-over ballot";
   // Before a ballot was called nobody else's chunks come here.
   const std::size_t author = ballots_.author(chunk.header.chunk);
-  if (ballots_.promised() == Ballot{} && author != plan_.self) {
+  if (ballots_.promised() == Ballot{} && !routes_ && author != plan_.self) {
     return fmt::format("sent its part of chunk {}, which member {} averages", chunk.header.chunk,
                        author);
   }
@@ -130,7 +137,7 @@ std::optional<std::string> Reducer::objection_to_result(std::size_t from,
     return fmt::format("sent a chunk in the name of member {}", header.sender);
   }
   // Nobody hands anything on before a ballot was called.
-  const bool first = header.ballot == Ballot{} && ballots_.promised() == Ballot{};
+  const bool first = header.ballot == Ballot{} && ballots_.promised() == Ballot{} && !routes_;
   if (first && header.sender != from) {
     return fmt::format("sent a chunk in the name of member {}", header.sender);
   }
@@ -148,7 +155,7 @@ std::optional<std::string> Reducer::objection_to_result(std::size_t from,
 
 void Reducer::take_contribution(std::size_t from, const ChunkView& chunk, Bytes frame) {
   const std::size_t index = chunk.header.chunk;
-  if (settled() || is_refused(from) || results_.has(index)) {
+  if (settled() || is_refused(from) || results_.has(index) || chunks_[index].has_site_mean) {
     ++counters_.late;
     return;
   }
@@ -172,11 +179,12 @@ void Reducer::take_result(std::size_t from, const ChunkView& chunk, Bytes frame)
   }
   const bool early = !ballots_.stands() || chunk.header.ballot > ballots_.adopted();
   if (early) return keep_early(from, chunk.header, std::move(frame));
-  if (!ballots_.accepts(from, chunk.header)) {
+  if (!routes_ && !ballots_.accepts(from, chunk.header)) {
     ++counters_.late;
     return;
   }
   if (!keep_result(chunk, std::move(frame))) return distrust(from, not_finite(index));
+  if (routes_) spread_result(index);
   settle(index);
 }
 
@@ -244,7 +252,7 @@ void Reducer::show_life() {
     Outbox& outbox = outboxes_[member];
     const bool told = std::exchange(outbox.told_lately, false);
     const bool there = ballots_.view()[member] && !is_gone(member);
-    const bool awaited = waited_for || is_held_back(member);
+    const bool awaited = routes_ ? routes_->partners()[member] : waited_for || is_held_back(member);
     if (awaited && !told && there && member != plan_.self) note(member, {}, Alive{});
   }
 }
@@ -296,8 +304,8 @@ void Reducer::leave_out(std::size_t member) {
 
 bool Reducer::owes_contributions(std::size_t member) const {
   for (std::size_t chunk = 0; chunk < chunks_.size(); ++chunk) {
-    const bool open = !results_.has(chunk) && source(chunk) == plan_.self;
-    if (open && !chunks_[chunk].collection.has(member)) return true;
+    if (collects(chunk) && senders(chunk)[member] && !chunks_[chunk].collection.has(member))
+      return true;
   }
   return false;
 }
@@ -313,8 +321,8 @@ bool Reducer::owes_an_answer(std::size_t member) const {
 }
 
 bool Reducer::complete(std::size_t chunk) const {
-  return ballots_.stands() && !results_.has(chunk) && source(chunk) == plan_.self &&
-         (awaited_ & ~chunks_[chunk].collection.members()).none();
+  return ballots_.stands() && collects(chunk) &&
+         (awaited_ & senders(chunk) & ~chunks_[chunk].collection.members()).none();
 }
 
 bool Reducer::issue_next() {
@@ -330,14 +338,20 @@ bool Reducer::issue_next() {
 
 // The author, too, takes the result from the encoded bytes, so that everybody holds the same (R2).
 void Reducer::issue(std::size_t chunk) {
+  if (source(chunk) != plan_.self) return send_site_mean(chunk);
   ChunkHeader header = header_of(chunk);
   header.kind = ChunkKind::result;
   header.ballot = ballots_.adopted();
   make_result(header);
-  for (std::size_t member = 0; member < members(); ++member) {
-    if (member != plan_.self && ballots_.view()[member]) offer_result(member, chunk);
-  }
+  spread_result(chunk);
   settle(chunk);
+}
+
+void Reducer::spread_result(std::size_t chunk) {
+  const MemberSet waiting = ballots_.view() & senders(chunk);
+  for (std::size_t member = 0; member < members(); ++member) {
+    if (member != plan_.self && waiting[member]) offer_result(member, chunk);
+  }
 }
 
 // Of what this member sends in its own name.
@@ -387,6 +401,7 @@ void Reducer::conclude() {
 bool Reducer::concerns(std::size_t member) const {
   const Partition& partition = ballots_.partition();
   const bool only_way = plan_.owners[member] != plan_.owners[plan_.self];
+  if (routes_ && routes_->partners()[member]) return true;
   return only_way || partition.slice(plan_.self).size() > 0 || partition.slice(member).size() > 0 ||
          !outboxes_[member].empty();
 }
@@ -429,6 +444,7 @@ std::optional<Frame> Reducer::next_result(Outbox& outbox) {
 // A chunk that is settled needs no contribution any more. One that was sent before a take-over is
 // not sent again, but takes its place in the window.
 std::optional<Frame> Reducer::next_contribution(std::size_t to, Outbox& outbox) {
+  if (!settled() && !outbox.site_means.empty()) return take_first(outbox.site_means);
   while (!settled() && outbox.unanswered < plan_.window) {
     const auto chunk = take_first(outbox.contributions);
     if (!chunk) return std::nullopt;

@@ -7,6 +7,8 @@
 // chunks that lack it. When an author is lost that somebody misses results of, the others agree on
 // who is still there and what they hold (ballots.hpp), and the round goes on in that view. It is
 // finished with every chunk or fails as a whole. A finished member goes on answering.
+//
+// In a group with sites, chunks go by way of deputies (routes.hpp) until a ballot is called.
 #pragma once
 
 #include <cmath>
@@ -30,6 +32,7 @@
 #include "reduce/packed_round.hpp"
 #include "reduce/partition.hpp"
 #include "reduce/results.hpp"
+#include "reduce/routes.hpp"
 #include "reduce/silence.hpp"
 #include "reduce/suspicions.hpp"
 #include "reduce/weighted_vector.hpp"
@@ -50,6 +53,7 @@ struct RoundPlan {
   Values spare{};             // that are not needed any more: their memory serves again
   std::size_t window = std::numeric_limits<std::size_t>::max();  // send_window(), limits.hpp
   bool confirms = false;  // members tell each other when they have finished
+  Sites sites{};
 };
 
 class Reducer {
@@ -138,6 +142,7 @@ class Reducer {
     Collection collection;                   // if it is ours, or may become so
     std::optional<std::size_t> contributed;  // to this author
     bool in_window = false;                  // counts in its author's Outbox::unanswered
+    bool has_site_mean = false;              // this member has sent it, as the deputy
   };
 
   void heard(std::size_t from, Time now);
@@ -172,6 +177,7 @@ class Reducer {
   void issue(std::size_t chunk);
   void count_open();
   void offer_result(std::size_t to, std::size_t chunk);
+  void spread_result(std::size_t chunk);
   void settle(std::size_t chunk);
   void conclude();
   std::optional<Frame> next_result(Outbox& outbox);
@@ -189,6 +195,14 @@ class Reducer {
   void leave_out_laggards(Time now);
   bool exchanges_with(std::size_t member) const;
   void confirm();
+
+  // Sites: reducer_sites.cpp.
+  std::optional<std::string> objection_to_route(std::size_t from, const ChunkView& chunk) const;
+  bool collects(std::size_t chunk) const;
+  MemberSet senders(std::size_t chunk) const;
+  void send_site_mean(std::size_t chunk);
+  Frame site_mean(ChunkHeader header);
+  void leave_routes();
 
   // Taking over: reducer_ballots.cpp.
   void take_note(std::size_t from, ByteView bytes, Time now);
@@ -216,7 +230,9 @@ class Reducer {
     return std::isfinite(weight) && weight >= 0 && weight <= plan_.weight_limit;
   }
   std::size_t members() const { return plan_.owners.size(); }
-  std::size_t source(std::size_t chunk) const { return ballots_.source(chunk); }
+  std::size_t source(std::size_t chunk) const {
+    return routes_ ? routes_->parent(chunk) : ballots_.source(chunk);
+  }
   // Without any weight there is no mean, and the local values stay.
   bool averaged(std::size_t chunk) const {
     return !failed_ && results_.has(chunk) && results_.header(chunk).weight > 0;
@@ -230,6 +246,7 @@ class Reducer {
   Contribution contribution_;
   ChunkLayout layout_;
   Ballots ballots_;
+  std::optional<Routes> routes_;  // until this member promises a ballot
   Silence silence_;
   Suspicions suspicions_;
   Time start_;

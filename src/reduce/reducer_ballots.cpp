@@ -29,6 +29,7 @@ void Reducer::take(std::size_t from, Ballot ballot, const TakeStock& question, T
   auto answer = ballots_.answer(from, ballot, question, held());
   if (!answer) return;
   if (std::holds_alternative<LeftOut>(*answer)) return note(from, ballot, LeftOut{});
+  leave_routes();
   call_due_.reset();
   silence_.heard(from, now);
   note(from, ballot, std::get<Promise>(*std::move(answer)));
@@ -92,6 +93,7 @@ void Reducer::consider_calling(Time now) {
 void Reducer::call(Time now) {
   const MemberSet waited_for = ballots_.unanswered();
   const TakeStock question = ballots_.call(suspects(), held());
+  leave_routes();
   if (left_out_ && question.view.count() == 1) return fail();
   call_due_ = now + plan_.limits.silence;
   for (std::size_t member = 0; member < members(); ++member) {

@@ -31,9 +31,11 @@ bool Reducer::is_held_back(std::size_t author) const {
   return outbox.unanswered >= plan_.window && !outbox.contributions.empty();
 }
 
-// After a ballot is called, the sender may know a later view than this member does.
+// After a ballot is called, the sender may know a later view than this member does. A deputy has
+// no window of its own: it sends what the windows of its site have let through.
 bool Reducer::exceeds_window(std::size_t member) const {
-  return ballots_.promised() == Ballot{} && buffered_[member] > plan_.window;
+  return ballots_.promised() == Ballot{} && buffered_[member] > plan_.window &&
+         (!routes_ || plan_.sites[member] == plan_.sites[plan_.self]);
 }
 
 void Reducer::count_buffered(std::size_t member) {
@@ -59,7 +61,7 @@ void Reducer::release(std::size_t chunk) {
 void Reducer::leave_out_laggards(Time now) {
   const RoundLimits& limits = plan_.limits;
   const std::size_t open = open_from_[plan_.self];
-  if (open <= plan_.window || !ballots_.stands()) return;
+  if (open <= plan_.window || !ballots_.stands() || routes_) return;
   // Members resume at different moments, so their buffers say nothing for a while.
   if (now < std::max(adopted_at_, unblocked_at_) + limits.silence) return;
   const std::size_t all = std::max(open, ballots_.partition().slice(plan_.self).size());

@@ -9,10 +9,10 @@
 
 namespace moshpit {
 
-// To the chunk's author, which may be this member.
+// To the chunk's author or its deputy, which may be this member.
 void Reducer::contribute(std::size_t chunk) {
-  const std::size_t author = ballots_.author(chunk);
-  if (author == plan_.self) return contribute_own(chunk);
+  const std::size_t author = routes_ ? routes_->parent(chunk) : ballots_.author(chunk);
+  if (author == plan_.self || (routes_ && routes_->is_deputy(chunk))) return contribute_own(chunk);
   outboxes_[author].contributions.push_back(chunk);
   ++offered_;
 }
@@ -40,9 +40,8 @@ std::vector<WeightedChunk> Reducer::contributions(std::size_t chunk) {
     if (member == plan_.self) {
       const auto own = std::as_bytes(contribution_.values(chunk));
       all.push_back({Codec::fp32, own, contribution_.weight(chunk)});
-    } else {
-      const auto sent = decode_chunk(frame);
-      all.push_back({sent->header.codec, sent->values, sent->header.weight});
+    } else if (const auto sent = decode_chunk(frame); !sent->values.empty()) {
+      all.push_back(term_of(*sent));
     }
   }
   return all;
@@ -58,7 +57,7 @@ std::optional<std::string> Reducer::objection_to_values(const ChunkView& chunk) 
     return fmt::format("sent chunk {} as {}; this run sends {}", header.chunk,
                        name_of(header.codec), name_of(plan_.codec));
   }
-  const bool weightless = header.kind == ChunkKind::result && header.weight == 0;
+  const bool weightless = header.kind != ChunkKind::contribution && header.weight == 0;
   const std::size_t expected = weightless ? 0 : layout_.size(header.chunk);
   if (header.elements != expected || !is_whole(chunk, results_.tensors(header.chunk))) {
     return fmt::format("sent {} elements in {} bytes of chunk {}, which has {}", header.elements,
@@ -84,13 +83,13 @@ bool Reducer::keep_result(const ChunkView& result, Bytes frame) {
 // `header`: all but what the contributions decide.
 void Reducer::make_result(ChunkHeader header) {
   const std::size_t chunk = header.chunk;
-  header.contributors = chunks_[chunk].collection.members();
+  header.contributors = chunks_[chunk].collection.contributors();
   if (packed_) {
     packed_->reduce(chunks_[chunk].collection, header);
     return results_.keep_header(header);
   }
   const auto all = contributions(chunk);
-  header.weight = mean_weight(all);
+  header.weight = mean_weight(all, header.contributors.count(), plan_.weight_limit);
   const bool finite = header.weight == 0 ||
                       weighted_mean(all, results_.room_for_mean(chunk), results_.tensors(chunk));
   // Others' values were looked at when they came.

@@ -244,7 +244,10 @@ void Round::hear(const PeerId& from, Bytes frame) {
   const auto chunk = decode_chunk(frame);
   if (chunk && chunk->header.kind == ChunkKind::contribution)
     traffic_.contribution_came(*member, bytes);
-  if (chunk && chunk->header.kind == ChunkKind::result) traffic_.result_came(*member);
+  if (chunk && chunk->header.kind == ChunkKind::site_mean)
+    traffic_.site_mean_came(chunk->header.contributors);
+  if (chunk && chunk->header.kind == ChunkKind::result)
+    traffic_.result_came(group_.sites.empty() ? *member : chunk->header.sender);
   const bool counts = !reducer_.settled();
   const std::uint64_t completed = reducer_.counters().completed;
   const Time before = network_.loop().this_instant();
@@ -330,6 +333,7 @@ RoundReport Round::report() const {
   report.id = group_.id;
   for (const Contact& member : group_.members) report.members.push_back(member.id);
   report.self = group_.self;
+  report.sites = group_.sites;
   report.chunks = reducer_.chunks();
   report.outcome = RoundOutcome::failed;
   report.take_overs = reducer_.take_overs();

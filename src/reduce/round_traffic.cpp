@@ -52,6 +52,12 @@ void RoundTraffic::contribution_came(std::size_t from, std::size_t bytes) {
   lines_[from].came_until_contributed = lines_[from].came + bytes;
 }
 
+void RoundTraffic::site_mean_came(const MemberSet& contributors) {
+  for (std::size_t member = 0; member < lines_.size(); ++member) {
+    if (contributors[member]) lines_[member].contributed = network_.loop().now() - start_;
+  }
+}
+
 // The peak rate would be that of the direct links, and results wait for the slowest member.
 std::optional<double> RoundTraffic::rate_through_helpers() const {
   if (!is_relayed_beside_open_port(group_, group_.self)) return std::nullopt;

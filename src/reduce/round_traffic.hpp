@@ -28,7 +28,10 @@ class RoundTraffic {
   // `chunk_bytes_received`: from all members, since the round began.
   void came(std::size_t from, std::size_t bytes, std::uint64_t chunk_bytes_received);
   void contribution_came(std::size_t from, std::size_t bytes);
-  void result_came(std::size_t from) { lines_[from].is_owner = true; }
+  void site_mean_came(const MemberSet& contributors);
+  void result_came(std::size_t author) {
+    if (author < lines_.size()) lines_[author].is_owner = true;
+  }
   // The member's frame was the last one that a chunk of this peer's slice waited for.
   void completed_by(std::size_t member);
 

@@ -21,8 +21,11 @@ std::uint64_t rounds() {
 // A table whose members may stand still, and whose links may be cut: what is on them is lost.
 class Storm {
  public:
-  explicit Storm(std::uint64_t seed)
-      : random_(seed), window_(seed % 3), table_(some_table(random_, window_)) {
+  explicit Storm(std::uint64_t seed, bool has_sites = false)
+      : random_(seed),
+        window_(seed % 3),
+        has_sites_(has_sites),
+        table_(has_sites ? table_with_sites(random_, window_) : some_table(random_, window_)) {
     faults_ = static_cast<int>(random_.below(6));
   }
 
@@ -59,13 +62,30 @@ class Storm {
     return {random_members(count, elements, random), std::move(owners), 1e6, codec, window};
   }
 
+  static RoundTable table_with_sites(Random& random, std::size_t window) {
+    const auto count = static_cast<std::size_t>(3 + random.below(6));
+    std::vector<bool> owners;
+    Sites sites;
+    for (std::uint16_t i = 0; i < count; ++i) {
+      owners.push_back(random.chance(0.8));
+      sites.push_back(i < 2 || random.chance(0.1) ? i : sites[random.below(i)]);
+    }
+    const auto elements = static_cast<std::size_t>(1 + random.below(4000));
+    return {random_members(count, elements, random),
+            std::move(owners),
+            1e6,
+            Codec::fp32,
+            window,
+            sites};
+  }
+
   bool runs(std::size_t member) const {
     return table_.reducers[member] != nullptr && !frozen_[member];
   }
   void look_at_counters() {
     for (const auto& reducer : table_.reducers) {
       EXPECT_TRUE(!reducer || ReducerProbe::counts_right(*reducer));
-      if (!reducer || window_ == 0) continue;
+      if (!reducer || window_ == 0 || has_sites_) continue;
       EXPECT_LE(ReducerProbe::buffered(*reducer), window_ * (size() - 2));
     }
   }
@@ -135,6 +155,7 @@ class Storm {
 
   Random random_;
   std::size_t window_;  // 0: none
+  bool has_sites_;
   RoundTable table_;
   MemberSet frozen_;
   int faults_ = 0;
@@ -270,6 +291,27 @@ TEST(TakeOver, WhateverHappensMembersInEachOthersViewsAgree) {
               finished, taken_over, failed, divergent);
   // Those who differ are not in each other's views; without them this would show nothing.
   EXPECT_GT(divergent, rounds() / 100);
+  EXPECT_GT(taken_over, rounds() / 10);
+  EXPECT_LT(failed, finished / 10);
+}
+
+TEST(TakeOver, SitesChangeNoGuarantee) {
+  std::size_t finished = 0;
+  std::size_t taken_over = 0;
+  std::size_t failed = 0;
+  for (std::uint64_t seed = 0; seed < rounds(); ++seed) {
+    Storm storm(seed, true);
+    storm.run();
+    RoundTable& table = storm.table();
+    judge(table);
+    for (const auto& reducer : table.reducers) {
+      if (!reducer) continue;
+      ++(reducer->finished() ? finished : failed);
+      taken_over += reducer->take_overs() > 0 ? 1 : 0;
+      EXPECT_EQ(reducer->counters().refused, 0u);
+    }
+    if (testing::Test::HasFailure()) FAIL() << "seed " << seed;
+  }
   EXPECT_GT(taken_over, rounds() / 10);
   EXPECT_LT(failed, finished / 10);
 }

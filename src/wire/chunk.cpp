@@ -10,7 +10,7 @@ namespace moshpit {
 namespace {
 
 std::size_t header_size(ChunkKind kind) {
-  return kind == ChunkKind::result ? result_header_size : contribution_header_size;
+  return kind == ChunkKind::contribution ? contribution_header_size : result_header_size;
 }
 
 // Member i is bit i % 8 of byte i / 8: the same as 64-bit little-endian words.
@@ -50,7 +50,7 @@ ChunkHeader take_header(ByteView& bytes, ChunkKind kind, Codec codec) {
   header.sender = take<std::uint16_t>(bytes);
   header.weight = std::bit_cast<double>(take<std::uint64_t>(bytes));
   header.elements = take<std::uint32_t>(bytes);
-  if (kind == ChunkKind::result) {
+  if (kind != ChunkKind::contribution) {
     header.contributors = read_members(bytes);
     bytes = bytes.subspan(group_size_limit / 8);
   }
@@ -71,7 +71,7 @@ Bytes chunk_frame(const ChunkHeader& header) {
   append_little_endian(out, header.sender);
   append_little_endian(out, std::bit_cast<std::uint64_t>(header.weight));
   append_little_endian(out, header.elements);
-  if (header.kind == ChunkKind::result) append_members(out, header.contributors);
+  if (header.kind != ChunkKind::contribution) append_members(out, header.contributors);
   return out;
 }
 
@@ -80,7 +80,7 @@ std::optional<ChunkView> decode_chunk(ByteView bytes) {
   const auto number = read_little_endian<std::uint32_t>(bytes);
   const std::uint32_t kind_number = number & 0xff;
   const auto codec = codec_numbered(number >> 8);
-  if (kind_number != 1 && kind_number != 2) return std::nullopt;
+  if (kind_number != 1 && kind_number != 2 && kind_number != 4) return std::nullopt;
   if (!codec) return std::nullopt;
   const auto kind = static_cast<ChunkKind>(kind_number);
   if (bytes.size() < header_size(kind)) return std::nullopt;

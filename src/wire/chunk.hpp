@@ -18,7 +18,12 @@
 
 namespace moshpit {
 
-enum class ChunkKind : std::uint8_t { contribution = 1, result = 2 };
+enum class ChunkKind : std::uint8_t {
+  contribution = 1,
+  result = 2,
+  // The contributions of one site, with the header of a result (reduce/routes.hpp). 3 marks a note.
+  site_mean = 4,
+};
 
 // Which attempt of a round a chunk belongs to (docs/internals/take-over.md).
 struct Ballot {
@@ -37,7 +42,7 @@ struct ChunkHeader {
   std::uint16_t sender = 0;  // index in the member list
   double weight = 0;  // of the sender's values; in a result, the mean weight of its contributors
   std::uint32_t elements = 0;
-  MemberSet contributors;  // in a result only
+  MemberSet contributors;  // not in a contribution
 
   bool operator==(const ChunkHeader&) const = default;
 };

@@ -15,7 +15,7 @@
 namespace moshpit {
 
 // The notes of the largest group fit into one message.
-inline constexpr std::size_t member_note_limit = 512;
+inline constexpr std::size_t member_note_limit = 1024;
 
 struct Group {
   RoundId id;  // hash(run, group key, t, leader, nonce, ordered member list)
@@ -32,6 +32,7 @@ struct Group {
   std::size_t self = 0;  // this peer's index; not on the wire
   // What each member tells the others about its contribution. None if all of them are empty.
   std::vector<Bytes> notes{};
+  Sites sites{};  // not on the wire: every member computes the same from the notes
 
   std::size_t size() const { return members.size(); }
 };

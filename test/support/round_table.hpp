@@ -74,13 +74,14 @@ struct RoundTable {
   };
 
   RoundTable(std::vector<Member> before, std::vector<bool> owners, double weight_limit = 1e6,
-             Codec wire = Codec::fp32, std::size_t window = 0)
+             Codec wire = Codec::fp32, std::size_t window = 0, const Sites& sites = {})
       : codec(wire), members(std::move(before)) {
     for (std::size_t i = 0; i < members.size(); ++i) {
       RoundPlan plan{table_round(), i,    owners, equal_shares(owners), table_limits,
                      weight_limit,  codec};
       plan.confirms = window > 0;  // as AllReduce::use_window()
       if (window > 0) plan.window = window;
+      plan.sites = sites;
       reducers.push_back(std::make_unique<Reducer>(plan, members[i], now));
     }
   }
