@@ -149,6 +149,7 @@ Parsers message_parsers() {
       family("state offers", decode_state_offers, StateOffers{offer, offer}),
       family("state manifest", decode_state_manifest, StateManifest{{Digest{}}}),
       family("state piece", piece, StatePiece{1, note}),
+      family("referral", decode_referral, Referral{contact}),
       family("progress", decode_progress, example_progress(peer)),
       family("check-in", decode_check_in, CheckIn{VisitorRole::candidate, 1, 2, 3, 4}),
       family("check-in answer", decode_check_in_answer, CheckInAnswer{true, 2, {contact}}),

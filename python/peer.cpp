@@ -263,6 +263,7 @@ void add_options(py::module_& module) {
   py::class_<PeerOptions>(module, "PeerOptions",
                           "The keyword options of Peer.start_run() and join_run().")
       .def_readwrite("name", &PeerOptions::name)
+      .def_readwrite("site", &PeerOptions::site)
       .def_readwrite("listen", &PeerOptions::listen)
       .def_readwrite("advertise", &PeerOptions::advertise)
       .def_readwrite("outbound_only", &PeerOptions::outbound_only)
@@ -330,6 +331,8 @@ Options, here and in join_run():
   bandwidth="10M/50M"    the upload/download limit in bytes per second
   name="gpu-1"           this machine on the live page and in `moshpit status`; by default the
                          host name
+  site="lab-a"           in auto mode, machines of one site average among themselves first; by
+                         default sites are found by measurement
   place=3                a fixed position on the grid; by default the peer takes a free one
   observer=True          only watch the run, without averaging
   comes_back=True        this peer is rejoining the run, so retry for longer if no peer answers)")

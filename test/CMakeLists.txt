@@ -91,6 +91,12 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   foreach(seed 300 957 2012 2223 2492 2581 2776 3055 3147 3931 4078 4085 4429 4465 4555)
     moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2)
   endforeach()
+  moshpit_sweep(training_in_sites check_training --sites 1 20)
+  # A frozen peer behind a shared link. A site whose link is cut after it was late. A side whose
+  # peers all get a step back at once.
+  foreach(seed 29 87 138)
+    moshpit_sweep(training_in_sites_${seed} check_training --sites ${seed} 2)
+  endforeach()
   add_test(NAME convergence COMMAND check_convergence 1 ${first_seeds})
   set_tests_properties(convergence PROPERTIES TIMEOUT ${patience})
   moshpit_belongs_to_floors(check_convergence convergence)

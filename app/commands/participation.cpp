@@ -163,6 +163,7 @@ void declare_participation(CLI::App& command, ParticipationOptions& options) {
                   "With --check-averaging: weight of the vector")
       ->check(CLI::NonNegativeNumber);
   declare_name(command, options.peer.name);
+  declare_site(command, options.peer.site);
   declare_page(command, options.page);
   command.add_flag("--json", options.json, "Print one JSON object per line");
   command.option_defaults()->group("Options");

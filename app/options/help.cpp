@@ -31,7 +31,7 @@ constexpr std::array<NamedList, 8> subjects{{
      "mode period period-seconds overlap codec slow-momentum target-batch outer-lr outer-momentum "
      "fragments merge state-every state-codec outlier-factor"},
     {"Peers and grid", "min-peers expect group grid rounds"},
-    {"Network", "invite-file listen advertise outbound-only bandwidth-limit identity"},
+    {"Network", "invite-file listen advertise outbound-only bandwidth-limit site identity"},
     {"Saving and resuming", "save checkpoints checkpoint-seconds keep resume"},
     {"Output", "name page json"},
 }};
@@ -48,7 +48,7 @@ constexpr std::array<NamedList, 9> placeholders{{
     {"[HOST:]PORT", "listen page"},
     {"I/N", "shard"},
     {"GRID", "grid"},
-    {"NAME", "model optimizer name"},
+    {"NAME", "model optimizer name site"},
     {"yes|no", "augment"},
 }};
 

@@ -85,13 +85,20 @@ struct PeerHealth {
   std::optional<Duration> checkpoint_age;  // nothing if this peer has written no checkpoint
   std::uint64_t checkpoint_step = 0;
 
-  // Only in auto mode, as of the peer's latest averaging step.
+  // Only in auto mode, as of the peer's latest averaging step. The period is the observed one.
   std::optional<Cadence> cadence{};
   std::uint64_t position = 0;  // the run's optimizer steps so far
 
   TimeUse time_use{};  // of its Trainer
   // Its links to other trainers that are not Path::direct, the worst first.
   std::vector<PeerPath> paths{};
+
+  // Since its last step that averaged with another peer; nothing if there was none.
+  std::optional<Duration> average_age{};
+  // Only in auto mode. Its samples that have reached the model, a second, over the last minute.
+  double merged_samples_per_second = 0;
+  // PeerOptions::site, or else the brief id of its site's first member; empty without either.
+  std::string site{};
 
   bool operator==(const PeerHealth&) const = default;
 };

@@ -55,6 +55,9 @@ struct PeerOptions {
   // What the page and `moshpit status` call this machine: at most peer_name_limit bytes of UTF-8,
   // without control characters. Empty: the host name.
   std::string name{};
+  // In auto mode, machines with the same site average among themselves first. Those with different
+  // ones never do. Empty: sites are found by measurement. The limits are those of `name`.
+  std::string site{};
 };
 
 // What a peer knows at one moment.

@@ -43,6 +43,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::bulletin:
     case Protocol::punch:
     case Protocol::sighting:
+    case Protocol::proximity:
       break;
   }
   return Unreadable{};
@@ -79,6 +80,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::bulletin:
     case Protocol::punch:
     case Protocol::sighting:
+    case Protocol::proximity:
       break;
   }
   return Unreadable{};
@@ -107,6 +109,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::bulletin:
     case Protocol::punch:
     case Protocol::sighting:
+    case Protocol::proximity:
       break;
   }
   return Unreadable{};

@@ -70,9 +70,13 @@ AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options
     const bool is_last = machines_.size() == options.speeds.size();
     const double rate =
         options.network.bytes_per_second * (is_last ? options.speed_of_last_link : 1);
-    Host& host = world_.add_host({.bytes_per_second_up = rate, .bytes_per_second_down = rate});
+    HostOptions machine{.bytes_per_second_up = rate, .bytes_per_second_down = rate};
+    if (!options.sites.empty())
+      machine.gateway = static_cast<std::uint32_t>(options.speeds.size()) + options.sites[i];
+    Host& host = world_.add_host(machine);
     trainees_.push_back(&host.start<Trainee>(host, std::move(own), *machines_.back()));
   }
+  for (std::size_t i = 0; i < options.sites.size(); ++i) world_.add_host(options.gateway);
   world_.run_until([this] { return std::ranges::all_of(trainees_, &Trainee::is_placed); },
                    Time{} + std::chrono::seconds(20));
   for (Trainee* const trainee : trainees_) trainee->begin();
@@ -80,11 +84,11 @@ AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options
 
 AutoFleet::~AutoFleet() = default;
 
-void AutoFleet::replace(std::size_t index) {
+void AutoFleet::replace(std::size_t index, std::optional<std::size_t> entrance) {
   TraineeOptions own = common_;
-  own.entrance = {world_.host((index + 1) % trainees_.size()).address()};
+  own.entrance = {world_.host(entrance.value_or((index + 1) % trainees_.size())).address()};
   Host& host = world_.host(index);
-  host.crash();
+  if (host.running()) host.crash();
   host.restart_anew();
   trainees_[index] = &host.start<Trainee>(host, std::move(own), *machines_[index]);
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "sim/swarm/trainee.hpp"
@@ -26,6 +27,8 @@ struct FleetOptions {
   Duration time_of_a_value{0};  // in a pass over the model
   double pauses_a_step = 0;     // the chance that a peer but the first stops for 50 steps
   std::function<std::unique_ptr<FleetModel>(Random data)> model{};  // without it, a StudentModel
+  std::vector<std::uint32_t> sites{};  // of each peer, counted from 0; none: there are no gateways
+  HostOptions gateway{};               // of each site
 };
 
 // 100 Mbit/s and a round trip of 50 ms. Frames weigh so much that a period in int1 takes about as
@@ -42,8 +45,9 @@ class AutoFleet {
   // False if some peer has not finished within an hour.
   bool finish();
 
-  // Kills the peer, and starts a new process on its machine.
-  void replace(std::size_t index);
+  // Kills the peer if it runs, and starts a new process on its machine. It joins through
+  // `entrance`, or else through the next peer.
+  void replace(std::size_t index, std::optional<std::size_t> entrance = {});
 
   World& world() { return world_; }
   Trainee& peer(std::size_t index) { return *trainees_[index]; }

@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <fmt/format.h>
+#include <numbers>
 #include <utility>
 
 #include "codec/codec.hpp"
@@ -23,6 +24,9 @@ constexpr Duration first_absence = 4s;
 constexpr Duration usual_round = 500ms;
 // All rounds together may take so much longer for each trouble (docs/internals/rejoining.md).
 constexpr Duration delay_of_a_trouble = 10s;
+
+// From a partition's end until every fragment is merged.
+constexpr Duration merge_takes = 10s;
 
 // In one group all peers hold the same bytes. On a grid with holes a peer may meet only one other,
 // and keeps much of its own period, which moves a learnt parameter by up to 0.8.
@@ -69,7 +73,7 @@ std::set<std::size_t> TrainingChecker::survivors() const {
 
 std::set<std::size_t> TrainingChecker::members() const {
   std::set<std::size_t> peers = survivors();
-  std::erase_if(peers, [this](std::size_t peer) { return plan_.has(Fault::slow_link, peer); });
+  std::erase_if(peers, [this](std::size_t peer) { return plan_.has_slow_link(peer); });
   return peers;
 }
 
@@ -88,11 +92,14 @@ void TrainingChecker::step_began(std::size_t peer, Duration now, const Parameter
 
 void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
                                    const Settled& settled) {
-  if (plan_.has(Fault::slow_link, peer)) return check_change(peer, settled);
+  if (plan_.has_slow_link(peer)) return check_change(peer, settled);
   note_delay(peer, report, settled.now);
   Visit visit{began_[peer], 0, true, settled.shared};
   for (const RoundReport& round : report.rounds) {
     visit.largest_group = std::max(visit.largest_group, round.view.count());
+    const auto refused = std::ranges::find(round.lost, LossReason::refused, &LostPeer::reason);
+    if (refused != round.lost.end())
+      findings_.add("T2", fmt::format("peer {} refused a member that {}", peer, refused->sentence));
     visit.has_one_dimension = round.grid.dimensions() == 1;
     for (std::size_t i = 0; i < round.members.size(); ++i) {
       if (round.view[i]) visit.met.insert(round.members[i]);
@@ -122,6 +129,19 @@ void TrainingChecker::exchanged(std::size_t peer, const Settled& change, bool op
   }
 }
 
+// Sides of a and b peers count a and b batches in a step, and merge to their weighted mean. That is
+// below a by the share b (a - b) / (a (a + b)), which is at most 3 - 2 sqrt(2).
+double TrainingChecker::share_lost_in_merge() const {
+  const bool is_split =
+      std::ranges::count(plan_.faults, Fault::partition, &TrainingFault::kind) > 0;
+  return plan_.run.mode == TrainingMode::automatic && is_split ? 3 - 2 * std::numbers::sqrt2 : 0;
+}
+
+void TrainingChecker::weights_were_sent(Duration now) {
+  if (is_closing_ || now < first_absence) return;
+  findings_.add("T9", fmt::format("weights were sent in fp32 at {:.2f} s", seconds(now)));
+}
+
 void TrainingChecker::check_change(std::size_t peer, const Settled& change) {
   if (!is_healthy(peer)) return;
   if (change.after[ProbeModel::canary] != 0) {
@@ -134,13 +154,13 @@ void TrainingChecker::check_change(std::size_t peer, const Settled& change) {
   // Until a slow link has left the rounds, their period is longer than the trial's second.
   const bool has_slow_link = plan_.has(Fault::slow_link, plan_.peers - 1);
   const double periods = 1.5 + (has_slow_link ? seconds(delays_[peer]) + 1 : 0);
-  const double granted =
-      periods * batches_of_a_step() + 0.1 * (before - counted_before_faults_[peer]);
+  const double granted = periods * batches_of_a_step() +
+                         (0.1 + share_lost_in_merge()) * (before - counted_before_faults_[peer]);
   const double after = ProbeModel::counted(change.after);
   // An outer peer that met nobody can have several periods of work that were never in the model.
   const auto alone = shared_when_alone_.find(peer);
   const bool lost_only_local_work = alone != shared_when_alone_.end() && after >= alone->second;
-  if (before - after > granted && !lost_only_local_work && !plan_.has(Fault::slow_link, peer)) {
+  if (before - after > granted && !lost_only_local_work && !plan_.has_slow_link(peer)) {
     findings_.add("T1", fmt::format("peer {} went back from {:.0f} batches to {:.0f} at {:.2f} s",
                                     peer, before, after, seconds(change.now)));
   }
@@ -272,16 +292,30 @@ void TrainingChecker::note_delay(std::size_t peer, const StepReport& report, Dur
   const Duration gap = now - averaged_at_.try_emplace(peer, now).first->second;
   averaged_at_[peer] = now;
   delays_[peer] += std::max(Duration{0}, gap - usual_round * std::ssize(report.rounds));
+  is_closing_ = is_closing_ || report.step >= plan_.run.steps;
+  const bool has_all = now > plan_.calm_from() && report.rounds[0].view.count() >= members().size();
+  if (has_all && ++steps_with_all_[peer] == plan_.run.fragments && !reunited_at_)
+    reunited_at_ = now;
 }
 
-// A slow or pausing device is to cost nothing. A partition is everybody's trouble.
+void TrainingChecker::check_reunion(const TrainingFault& partition) {
+  const Duration healed = partition.begins + partition.lasts;
+  if (healed != plan_.calm_from() || members().size() < 2 || plan_.peers > plan_.run.largest_group)
+    return;
+  if (reunited_at_ && *reunited_at_ <= healed + merge_takes) return;
+  findings_.add("T8", reunited_at_ ? fmt::format("the sides took {:.1f} s to merge",
+                                                 seconds(*reunited_at_ - healed))
+                                   : "the sides never merged");
+}
+
+// A slow or pausing device is to cost nothing.
 void TrainingChecker::check_delays() {
   Duration granted = 2 * usual_round;
   for (const TrainingFault& fault : plan_.faults) {
-    if (fault.kind == Fault::partition) return;
+    if (fault.kind == Fault::partition) check_reunion(fault);
     const bool is_trouble = fault.kind == Fault::freeze || fault.kind == Fault::kill ||
                             fault.kind == Fault::late_join || fault.kind == Fault::slow_link ||
-                            fault.kind == Fault::restart;
+                            fault.kind == Fault::restart || fault.kind == Fault::partition;
     if (is_trouble) granted += delay_of_a_trouble;
   }
   for (const auto& [peer, delay] : delays_) {

@@ -8,7 +8,9 @@
 //   T5  A bad batch costs only that batch.
 //   T6  A peer that finishes has the final model. One that cannot get it fails.
 //   T7  A codec's rounding errors do not add up from step to step.
-//   T8  In auto mode, a peer's trouble delays the others' averages only for a bounded time.
+//   T8  In auto mode, a peer's trouble delays the others' averages only for a bounded time. So does
+//       a partition, and once it has healed, everybody soon averages with everybody.
+//   T9  In auto mode, peers that have only been cut off from each other send no weights in fp32.
 //
 // A peer on a slow link may leave the rounds, so T1 to T3 do not apply to it.
 #pragma once
@@ -47,6 +49,8 @@ class TrainingChecker {
   void step_settled(std::size_t peer, const StepReport& report, const Settled& settled);
   // In auto mode, averages reach the model apart from their steps.
   void exchanged(std::size_t peer, const Settled& change, bool optimizer_was_reset);
+  // Only if TrialPlan::needs_no_download().
+  void weights_were_sent(Duration now);
   // Nothing if finishing failed.
   void finished(std::size_t peer, std::optional<Parameters> parameters);
 
@@ -80,6 +84,8 @@ class TrainingChecker {
   void check_error_feedback();
   void note_delay(std::size_t peer, const StepReport& report, Duration now);
   void check_delays();
+  void check_reunion(const TrainingFault& partition);
+  double share_lost_in_merge() const;
   void check_ends();
 
   TrialPlan plan_;
@@ -90,6 +96,9 @@ class TrainingChecker {
   std::map<std::size_t, std::optional<Parameters>> ends_;
   std::map<std::size_t, Duration> averaged_at_;
   std::map<std::size_t, Duration> delays_;
+  std::optional<Duration> reunited_at_;  // after a partition, one group has had all for a period
+  std::map<std::size_t, std::uint32_t> steps_with_all_;
+  bool is_closing_ = false;
   std::size_t steps_compared_ = 0;
   std::size_t steps_summed_ = 0;
   Findings findings_;

@@ -10,6 +10,9 @@
 #include "sim/swarm/trainee.hpp"
 #include "sim/training/probe_model.hpp"
 #include "sim/training/training_checker.hpp"
+#include "wire/chunk.hpp"
+#include "wire/envelope.hpp"
+#include "wire/replica_messages.hpp"
 
 namespace moshpit::sim {
 namespace {
@@ -18,6 +21,24 @@ using namespace std::chrono_literals;
 using Log = std::function<void(const std::string&)>;
 
 constexpr double samples_of_a_batch = 8;
+
+NetworkModel network_of(const TrialPlan& plan) {
+  NetworkModel network{.bulk_weight = plan.bulk_weight};
+  if (plan.sites.empty()) return network;
+  network.latency_min = 100us;
+  network.latency_max = 300us;
+  return network;
+}
+
+// Buffers, which are always in fp32, are a single value here.
+bool has_weights_in_fp32(ByteView frame) {
+  if (const auto chunk = decode_chunk(frame))
+    return chunk->header.codec == Codec::fp32 && chunk->header.elements > 1;
+  const auto update = frame.size() > ProbeModel::block * sizeof(float)
+                          ? decode_piece_update(payload_of(frame))
+                          : std::nullopt;
+  return update && update->values.size() >= ProbeModel::block * sizeof(float);
+}
 
 class Trial;
 
@@ -68,10 +89,7 @@ class Device final : public Study {
 class Trial {
  public:
   Trial(const TrialPlan& trial_plan, std::uint64_t seed, const Log& logger)
-      : plan(trial_plan),
-        log(logger),
-        checker(trial_plan),
-        world_(seed, {.bulk_weight = trial_plan.bulk_weight}) {}
+      : plan(trial_plan), log(logger), checker(trial_plan), world_(seed, network_of(trial_plan)) {}
 
   TrainingTrialOutcome run();
   Duration now() const { return world_.now() - began_; }
@@ -91,6 +109,7 @@ class Trial {
   void strike(const TrainingFault& fault);
   void kill(std::size_t peer);
   bool collect_ends();
+  void add_hosts();
 
   std::vector<std::unique_ptr<Device>> devices_;  // they outlive the world's trainees
   World world_;
@@ -174,6 +193,7 @@ void Device::settled(const StepReport& report, Duration) {
     groups +=
         fmt::format(" {}/{} on {} ({:.2f} + {:.2f} s)", round.view.count(), round.members.size(),
                     round.grid.text(), seconds(round.matching), seconds(round.reducing));
+    if (!round.sites.empty()) groups += fmt::format(" in site {}", round.sites[round.self]);
   }
   if (run.mode == TrainingMode::automatic) {
     groups += "  " + trainee->auto_training().cadence().value_or(Cadence()).sentence();
@@ -280,13 +300,27 @@ bool Trial::collect_ends() {
   return all_ended;
 }
 
-TrainingTrialOutcome Trial::run() {
+void Trial::add_hosts() {
   for (std::size_t peer = 0; peer < plan.peers; ++peer) {
     devices_.push_back(std::make_unique<Device>(*this, plan, peer, world_.random().fork()));
     const bool is_slow = plan.has(TrainingFault::Kind::slow_link, peer);
     const double rate = NetworkModel().bytes_per_second / (is_slow ? 16 : 1);
-    world_.add_host({.bytes_per_second_up = rate, .bytes_per_second_down = rate});
+    HostOptions host{.bytes_per_second_up = rate, .bytes_per_second_down = rate};
+    if (!plan.sites.empty())
+      host.gateway = static_cast<std::uint32_t>(plan.peers) + plan.sites[peer];
+    world_.add_host(host);
   }
+  for (std::size_t site = 0; !plan.sites.empty() && site <= plan.sites.back(); ++site) {
+    world_.add_host(plan.gateway);
+  }
+  if (!plan.needs_no_download()) return;
+  world_.on_delivery([this](Time, const Host&, const Host&, ByteView frame) {
+    if (has_weights_in_fp32(frame)) checker.weights_were_sent(now());
+  });
+}
+
+TrainingTrialOutcome Trial::run() {
+  add_hosts();
   for (std::size_t peer = 0; peer < plan.peers; ++peer) {
     if (!plan.has(TrainingFault::Kind::late_join, peer)) start(peer, false);
   }

@@ -4,6 +4,7 @@
 #include <array>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <map>
 
 #include "base/mode_name.hpp"
 #include "base/random.hpp"
@@ -103,6 +104,11 @@ void add_bad_input(TrialPlan& plan, Random& random) {
   if (random.chance(0.3)) plan.faults.push_back({Kind::huge_batch, 0, between(random, 4s, 15s)});
 }
 
+void pad(TrialPlan& plan) {
+  plan.is_padded = true;
+  plan.run.layout += fmt::format("\nparameter padding [{}] real", ProbeModel::padding);
+}
+
 // Peer 0 has the full speed. A slow link stands out only while two others are there.
 void make_unequal(TrialPlan& plan, Random& random) {
   constexpr std::array speeds{1.0, 0.5, 0.25, 0.05};
@@ -115,11 +121,34 @@ void make_unequal(TrialPlan& plan, Random& random) {
     return one.kind == Kind::freeze || one.kind == Kind::kill || one.kind == Kind::late_join;
   });
   if (plan.peers < 3 + static_cast<std::size_t>(away) || !random.chance(0.2)) return;
-  plan.is_padded = true;
-  plan.run.layout += fmt::format("\nparameter padding [{}] real", ProbeModel::padding);
+  pad(plan);
   plan.bulk_weight = 5e4 / static_cast<double>(std::max<std::size_t>(plan.peers, 8));
   const bool is_split = std::ranges::count(plan.faults, Kind::partition, &TrainingFault::kind) > 0;
   if (!is_split) plan.faults.push_back({Kind::slow_link, plan.peers - 1, 0s, for_good});
+}
+
+// A site's link carries a period in int1 within a second. Most partitions are outages of a link.
+void place_in_sites(TrialPlan& plan, Random& random) {
+  const std::size_t count = 2 + random.below(4);
+  plan.sites.resize(plan.peers);
+  for (std::size_t peer = 0; peer < plan.peers; ++peer) {
+    plan.sites[peer] = static_cast<std::uint32_t>(peer < count ? peer : random.below(count));
+  }
+  std::ranges::sort(plan.sites);
+  plan.gateway = {.bytes_per_second_up = 12.5e6, .bytes_per_second_down = 12.5e6};
+  plan.gateway.delay = between(random, 3ms, 25ms);
+  plan.gateway.queue = between(random, 0ms, 50ms);
+  plan.run.largest_group = 64;
+  plan.run.grid = Grid::fitting(plan.peers, plan.run.largest_group);
+  pad(plan);
+  plan.bulk_weight = 250;
+  const bool is_split = std::ranges::count(plan.faults, Kind::partition, &TrainingFault::kind) > 0;
+  const bool has_absences_only = !plan.oversleeper && !plan.has(Kind::broken, plan.peers - 1);
+  if (is_split || !has_absences_only || random.chance(0.5)) return;
+  const auto border = std::ranges::find(plan.sites, 1 + random.below(count - 1));
+  const auto peer = static_cast<std::size_t>(border - plan.sites.begin());
+  const Duration begins = between(random, 4s, 9s);
+  plan.faults.push_back({Kind::partition, peer, begins, between(random, 2s, 14s)});
 }
 
 // If all stop, peer 0 returns first, and the others join it.
@@ -163,14 +192,34 @@ TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const Tri
 
 TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
   Random random(seed);
-  TrialPlan plan = draw_with_equal_machines(random, seed, choice);
-  if (choice.is_auto && !choice.resumes) make_unequal(plan, random);
+  TrialChoice chosen = choice;
+  if (choice.has_sites && !choice.peers)
+    chosen.peers = 8 + random.below(random.chance(0.04) ? 33 : 5);
+  TrialPlan plan = draw_with_equal_machines(random, seed, chosen);
+  if (choice.has_sites) {
+    place_in_sites(plan, random);
+  } else if (choice.is_auto && !choice.resumes) {
+    make_unequal(plan, random);
+  }
   return plan;
 }
 
 bool TrialPlan::has(Kind kind, std::size_t peer) const {
   return std::ranges::any_of(
       faults, [&](const TrainingFault& fault) { return fault.kind == kind && fault.peer == peer; });
+}
+
+bool TrialPlan::has_slow_link(std::size_t peer) const {
+  if (sites.empty()) return has(Kind::slow_link, peer);
+  std::map<std::uint32_t, std::size_t> sizes;
+  std::size_t survivors = 0;
+  for (std::size_t one = 0; one < peers; ++one) {
+    if (has(Kind::kill, one)) continue;
+    ++sizes[sites[one]];
+    ++survivors;
+  }
+  const auto is_most = [&](const auto& site) { return 2 * site.second > survivors; };
+  return sizes[sites[peer]] == 1 && std::ranges::any_of(sizes, is_most);
 }
 
 Duration TrialPlan::calm_from() const {
@@ -182,6 +231,18 @@ Duration TrialPlan::calm_from() const {
   return has(Kind::slow_link, peers - 1) ? calm + 10s : calm;
 }
 
+bool TrialPlan::needs_no_download() const {
+  const auto keeps_anchors = [](const TrainingFault& fault) {
+    return fault.kind == Kind::partition || fault.kind == Kind::kill ||
+           fault.kind == Kind::nan_batches || fault.kind == Kind::pause;
+  };
+  for (std::size_t peer = 0; peer < peers; ++peer) {
+    if (has_slow_link(peer)) return false;
+  }
+  return run.mode == TrainingMode::automatic && peers <= run.largest_group && !oversleeper &&
+         std::ranges::all_of(faults, keeps_anchors);
+}
+
 std::string TrialPlan::text() const {
   constexpr std::array kinds{"pause",       "freeze",     "late join", "kill",      "partition",
                              "NaN batches", "huge batch", "broken",    "slow link", "restart"};
@@ -189,6 +250,7 @@ std::string TrialPlan::text() const {
   if (run.fragments > 1) text += fmt::format(", {} fragments", run.fragments);
   if (run.codec == Codec::int4) text += ", int4";
   if (!speeds.empty()) text += fmt::format(", speeds {}", speeds);
+  if (!sites.empty()) text += fmt::format(", sites {}", fmt::join(sites, ""));
   for (const TrainingFault& fault : faults) {
     text += fmt::format("; {} of {} at {:.1f} s", kinds[static_cast<std::size_t>(fault.kind)],
                         fault.peer, seconds(fault.begins));

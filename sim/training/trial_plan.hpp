@@ -9,6 +9,7 @@
 
 #include "moshpit/run_plan.hpp"
 #include "moshpit/time.hpp"
+#include "sim/options.hpp"
 
 namespace moshpit::sim {
 
@@ -38,7 +39,8 @@ struct TrialChoice {
   std::optional<std::size_t> peers;  // at least 2
   bool streams = false;              // outer mode with fragments and int4
   bool is_auto = false;
-  bool resumes = false;  // one peer, or all of them, restart
+  bool resumes = false;    // one peer, or all of them, restart
+  bool has_sites = false;  // of auto mode: 8 to 40 peers in 2 to 5 sites
 };
 
 struct TrialPlan {
@@ -52,15 +54,21 @@ struct TrialPlan {
   std::optional<std::size_t> oversleeper;
   bool others_leave = false;
   double bulk_weight = 1;  // NetworkModel::bulk_weight: slow links make auto mode use fewer bits
-  std::vector<double> speeds{};  // of the peers' devices; none: all are 1
-  bool is_padded = false;        // the model
+  std::vector<double> speeds{};        // of the peers' devices; none: all are 1
+  bool is_padded = false;              // the model
+  std::vector<std::uint32_t> sites{};  // of the peers, in ascending order; none: there are none
+  HostOptions gateway{};               // of each site
 
   static TrialPlan draw(std::uint64_t seed, const TrialChoice& choice = {});
 
   double speed_of(std::size_t peer) const { return speeds.empty() ? 1 : speeds[peer]; }
   bool has(TrainingFault::Kind kind, std::size_t peer) const;
+  // Its link is far slower than those among most others, so it may leave the rounds.
+  bool has_slow_link(std::size_t peer) const;
   // When the last fault ends that can keep peers apart. Zero if there is none.
   Duration calm_from() const;
+  // Whether every peer always has a common anchor with the others, so that no model is sent whole.
+  bool needs_no_download() const;
   std::string text() const;
 };
 

@@ -90,6 +90,7 @@ StepRequest Turns::begin_change(Step& step) {
                       .values = {},
                       .weight = std::min(step.order.samples, plan_.weight_limit),
                       .fragment = fragment};
+  submission.own_samples = request.weight;
   if (tempo) {
     tempo->stride =
         parts_[fragment].rule.report(step.work ? step.work->fresh : ChangeSketch(), steps);
@@ -160,9 +161,11 @@ Magnitude Turns::update_of_model(const Step& step) {
 void Turns::settle(StepOutcome outcome) {
   const Step step = std::move(under_way_.front());
   under_way_.pop_front();
+  if (outcome.review) {
+    for (const TrainingWarning& warning : outcome.review->warnings) mishaps_.warnings.add(warning);
+  }
   if (outcome.report.rounds.empty()) return local_.changes()[step.fragment].step_failed();
   const Review& review = *outcome.review;
-  for (const TrainingWarning& warning : review.warnings) mishaps_.warnings.add(warning);
   for (const FollowerWork& work : review.follower_work) follower_.add(work);
   if (review.is_ahead) std::ranges::fill(outcome.chunks, ChunkOutcome::kept);
   // An outdated anchor would take the model back until the next period brings the state.

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "average/proximity.hpp"
 #include "average/slow_members.hpp"
 #include "base/codec_traits.hpp"
 #include "wire/provenance_messages.hpp"
@@ -95,6 +96,13 @@ Admission::Admission(const StepRequest& request, double outlier_factor, double w
   review_.provenance.weight = request.weight;
 }
 
+void Admission::introduce(AnchorNews anchors, Neighbors neighbors, Duration least_period) {
+  Provenance& own = review_.provenance;
+  own.anchors = std::move(anchors);
+  own.neighbors = std::move(neighbors);
+  if (own.tempo) own.tempo->costs = slowed_to(own.tempo->costs, least_period);
+}
+
 Bytes Admission::note() const { return encode(review_.provenance); }
 
 void Admission::group_formed(const Group* group, const Grid& grid, WeightedVector& vector) {
@@ -121,7 +129,23 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   if (rules_.what == Averaged::change) compare_replicas(group);
   if (group != nullptr && !group_for_state_) share_buffers(*group);
   share_moments(group);
+  find_sites(group);
   note_warnings(group);
+}
+
+// The groups of a grid must make equal means of equal contributions, which deputies would not.
+void Admission::find_sites(const Group* group) {
+  sites_.clear();
+  if (group == nullptr || rules_.grid_dimensions > 1) return;
+  std::vector<PeerId> ids;
+  std::vector<Neighbors> neighbors;
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    ids.push_back(group->members[i].id);
+    neighbors.push_back(members_[i].neighbors);
+  }
+  sites_ = sites_of(ids, neighbors);
+  if (group_for_state_) group_for_state_->sites = sites_;
+  if (group_for_moments_) group_for_moments_->sites = sites_;
 }
 
 void Admission::follow_tempo(const Group* group, WeightedVector& vector) {
@@ -233,11 +257,20 @@ void Admission::round_ended(const RoundReport& report) {
   const auto mean = std::ranges::find_if(report.chunks, &ChunkReport::averaged);
   // Further rounds mix the same peers again.
   const bool meets_others = rounds_++ < rules_.grid_dimensions;
+  if (rounds_ == 1) review_.own_samples = own_samples_in(report);
   if (mean == report.chunks.end()) return;
   if (meets_others) contributors_ *= static_cast<double>(mean->contributors.count());
   review_.provenance.weight = mean->mean_weight;
   review_.provenance.is_mean = true;
   become_mean(report);
+}
+
+double Admission::own_samples_in(const RoundReport& report) const {
+  const double samples = submission_.own_samples * verdict_.members[self_].factor;
+  if (report.chunks.empty()) return samples;
+  const auto taken = std::ranges::count_if(
+      report.chunks, [this](const ChunkReport& chunk) { return chunk.contributors[self_]; });
+  return samples * static_cast<double>(taken) / static_cast<double>(report.chunks.size());
 }
 
 // A mean is judged by the largest of its parts, and has the lineage of the best one.
@@ -293,6 +326,17 @@ void Admission::state_averaged(const RoundReport& report, Values state) {
   if (only_buffers_) return;
   review_.provenance.has_state = true;
   review_.provenance.work = verdict_.best_work;
+  review_.is_behind = false;
+}
+
+bool Admission::has_sound_anchor() const {
+  const std::optional<Excess>& outlier = verdict_.members[self_].outlier;
+  return !outlier || outlier->gauge == update_gauge;
+}
+
+void Admission::anchors_merged(Values anchor, double work) {
+  review_.state = std::move(anchor);
+  review_.provenance.work = std::max(work, verdict_.best_work);
   review_.is_behind = false;
 }
 

@@ -21,9 +21,14 @@ class Admission final : public Reviewer {
   Admission(const StepRequest& request, double outlier_factor,
             double weight_limit = largest_weight_limit);
 
+  // In auto mode, before the step: what this peer knows beyond its Trainer. The group is to keep a
+  // period of at least `least_period`.
+  void introduce(AnchorNews anchors, Neighbors neighbors, Duration least_period);
+
   Bytes note() const override;
   void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;
   std::optional<Codec> codec() const override;
+  Sites sites() const override { return sites_; }
   bool needs_group_again() const override { return group_for_state_ || group_for_moments_; }
   void round_ended(const RoundReport& report) override;
   void keep_mean(Packed mean) override { review_.mean = std::move(mean); }
@@ -34,6 +39,10 @@ class Admission final : public Reviewer {
   const std::optional<Group>& group_for_state() const { return group_for_state_; }
   WeightedVector state_to_give(std::size_t elements) const;
   void state_averaged(const RoundReport& report, Values state);
+  // In place of that, if the members have a former anchor in common. `work` is that of the result.
+  bool repairs_replicas() const { return group_for_state_ && !only_buffers_; }
+  bool has_sound_anchor() const;
+  void anchors_merged(Values anchor, double work);
   // After that, the same for second moments, once every member that has weight has brought its own.
   const std::optional<Group>& group_for_moments() const { return group_for_moments_; }
   WeightedVector moments_to_give(std::size_t parameters) const;
@@ -43,16 +52,22 @@ class Admission final : public Reviewer {
   // Of a change in auto mode.
   bool is_narrowest() const { return is_narrowest_; }  // in the last group
   bool was_repaired() const;
+  // The notes of the last group.
+  const std::vector<Provenance>& members() const { return members_; }
+  const GroupVerdict& verdict() const { return verdict_; }
+  const Submission& submission() const { return submission_; }
 
  private:
   void note_warnings(const Group* group);
   void follow_tempo(const Group* group, WeightedVector& vector);
   void share_weight_by_digit(const Group* group, WeightedVector& vector);
+  void find_sites(const Group* group);
   void compare_replicas(const Group* group);
   bool is_repair_due(bool all_agree) const;
   bool is_common_check() const;
   void share_buffers(const Group& group);
   void share_moments(const Group* group);
+  double own_samples_in(const RoundReport& report) const;
   void become_mean(const RoundReport& report);
   double work_in(const RoundReport& report) const;
 
@@ -70,6 +85,7 @@ class Admission final : public Reviewer {
   std::vector<Provenance> members_;
   std::size_t self_ = 0;
   GroupVerdict verdict_;
+  Sites sites_;
   std::optional<Group> group_for_state_;
   std::optional<Group> group_for_moments_;
   bool only_buffers_ = false;  // are averaged in the group for the state

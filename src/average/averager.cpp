@@ -1,6 +1,7 @@
 #include "average/averager.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <fmt/format.h>
 #include <utility>
@@ -211,6 +212,7 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   Reviewer* const reviewer = reviewer_;  // the next step may replace both
   const Grid grid = choice_.grid();
   if (reviewer) reviewer->group_formed(group ? &*group : nullptr, grid, vector);
+  if (reviewer && group) group->sites = reviewer->sites();
   if (reviewer && !reviewer->needs_group_again() && can_overlap()) gate_.admit_next();
   auto report = co_await reduce(std::move(group), vector);
   report.time = time;
@@ -247,11 +249,13 @@ Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& v
 }
 
 Task<RoundReport> Averager::average_state_in(Group group, WeightedVector& state, Extra what) {
-  const bool is_state = what == Extra::state;
-  const std::string_view name = is_state ? "state" : "moments";
+  constexpr std::array names{"state", "moments", "merge"};
+  const std::string_view name = names.at(static_cast<std::size_t>(what));
   group.id = RoundId{Hasher().add(as_bytes(name)).add(group.id.bytes).digest()};
-  all_reduce_.use(is_state ? states_.codec : Codec::bf16);
-  const RoundLimits limits = all_reduce_.limits(group, state.values.size());
+  all_reduce_.use(what == Extra::merge   ? state.packed.chunks.front().codec
+                  : what == Extra::state ? states_.codec
+                                         : Codec::bf16);
+  const RoundLimits limits = all_reduce_.limits(group, state.size());
   enter();
   auto report = co_await all_reduce_.reduce(std::move(group), state, limits);
   leave();

@@ -106,9 +106,9 @@ class Averager {
   // Runs the next averaging step. Requires: values finite, weight finite and not negative.
   // The reviewer, if any, outlives the task.
   Task<StepOutcome> step(StepRequest request, Reviewer* reviewer = nullptr);
-  // Averages a state or second moments in the group of the last round, whose members all ask for
-  // that after the step.
-  enum class Extra : std::uint8_t { state, moments };
+  // Averages a state, second moments or the packed work of sides that were apart, in the group of
+  // the last round, whose members all ask for that after the step.
+  enum class Extra : std::uint8_t { state, moments, merge };
   Task<RoundReport> average_state_in(Group group, WeightedVector& state, Extra what = Extra::state);
 
   // Steps begun so far by this peer, or learnt on joining: the run's clock.

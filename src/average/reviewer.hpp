@@ -22,6 +22,8 @@ class Reviewer {
   virtual void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) = 0;
   // The codec of this group's packed means, in place of the run's. The run's last change has none.
   virtual std::optional<Codec> codec() const { return std::nullopt; }
+  // Of this group's members.
+  virtual Sites sites() const { return {}; }
   // Whether this group will also average a state, before any other step.
   virtual bool needs_group_again() const = 0;
   // After the last round of a packed vector. Chunks that no round has averaged are empty.

@@ -21,6 +21,21 @@ Duration late_from(Duration median, Duration lateness) {
   return std::clamp(2 * times_slower * median, median + lateness, times_slower * median + lateness);
 }
 
+// The members of a site come together, so a site is judged by the median.
+bool is_alone_in_site(const Sites& sites, std::size_t member) {
+  return sites.empty() || std::ranges::count(sites, sites[member]) == 1;
+}
+
+// A lone machine sets no pace while the round waits as long for a site.
+Duration latest_site(const RoundReport& report) {
+  Duration latest{0};
+  for (std::size_t i = 0; i < report.sites.size(); ++i) {
+    if (!is_alone_in_site(report.sites, i))
+      latest = std::max(latest, report.traffic[i].contributed);
+  }
+  return latest;
+}
+
 }  // namespace
 
 bool has_least_bandwidth(const Group& group) {
@@ -42,11 +57,14 @@ std::vector<PeerId> SlowMembers::round_ended(const RoundReport& report, bool is_
   std::ranges::transform(report.traffic, times.begin(), &MemberTraffic::contributed);
   std::ranges::sort(times);
   const Duration lateness = from_seconds(std::max(least_lateness, costs.local_step / 2));
-  const Duration limit = late_from(times[(times.size() - 1) / 2], lateness);
+  const Duration median = times[(times.size() - 1) / 2];
+  const Duration of_sites = late_from(median, lateness);
+  const Duration of_others = late_from(std::max(median, latest_site(report)), lateness);
   OwnRound own{report.time, {}, is_narrowest && report.reducing > 2 * lateness};
   std::vector<PeerId> late;
   for (std::size_t i = 0; i < times.size(); ++i) {
-    if (report.traffic[i].contributed > limit) {
+    if (report.traffic[i].contributed >
+        (is_alone_in_site(report.sites, i) ? of_others : of_sites)) {
       late.push_back(report.members[i]);
     } else if (report.traffic[i].is_owner) {
       own.witnesses.push_back(report.members[i]);

@@ -95,6 +95,17 @@ Cadence cadence_for(const Costs& costs) {
   return cadence;
 }
 
+// Twice as many machines make a run about a third faster, so a machine counts half of its share.
+bool is_worth_its_period(double share_of_machines, double period_in_steps) {
+  return lost_by_a_step * period_in_steps <= share_of_machines / 2;
+}
+
+Costs slowed_to(Costs costs, Duration period) {
+  const double sending = share_of_link * seconds(period) / bits_per_value(Codec::int1);
+  costs.sending = std::max(costs.sending, sending);
+  return costs;
+}
+
 // Sending takes less than the delay, so the delay that it causes in turn is shorter.
 Codec codec_after(const Costs& costs, Duration since) {
   const double delay = seconds(since - cadence_for(costs).period);

@@ -25,6 +25,13 @@ Costs combined(const Costs& one, const Costs& other);
 
 Cadence cadence_for(const Costs& costs);
 
+// Whether a site with this share of the machines adds more than the whole fleet loses by the period
+// that the site's link needs.
+bool is_worth_its_period(double share_of_machines, double period_in_steps);
+
+// The same costs, with a link that needs at least this period.
+Costs slowed_to(Costs costs, Duration period);
+
 // For a fragment that was last averaged so long ago. A delay makes its change larger than the next
 // ones, which would need several periods to send the rounding error, so it gets more bits.
 Codec codec_after(const Costs& costs, Duration since);

@@ -52,6 +52,20 @@ struct Tempo {
   bool delays_moments = false;  // it has weight and second moments, but has not brought them yet
 };
 
+// What a member of an auto run tells its group, so that sides that were apart can merge
+// (average/common_anchors.hpp).
+struct AnchorNews {
+  static constexpr std::size_t most_kept = 3;
+
+  std::vector<std::uint64_t> kept{};  // fingerprints of the fragment's former anchors, newest first
+  std::uint64_t settled_until = 0;    // it has ended all its steps up to this one
+  std::uint64_t spoilt_step = 0;      // the latest in which its view lacked a member
+};
+
+// A peer is named by two bytes of its id.
+using Neighbors = std::vector<std::uint16_t>;
+inline constexpr std::size_t most_neighbors = 120;
+
 struct Provenance {
   bool has_state = true;  // false: the model is none of the run's
   double work = 0;        // the samples that the state was trained on
@@ -69,6 +83,10 @@ struct Provenance {
   bool brings_state = false;  // it offers its state to members whose replicas differ
   bool saw_apart = false;     // it has seen such members in this step, or heard of them
   std::optional<Tempo> tempo{};
+
+  // Only in auto mode.
+  AnchorNews anchors{};
+  Neighbors neighbors{};  // the peers that it has found in its own site
 };
 
 struct Submission {
@@ -83,7 +101,8 @@ struct Submission {
   Values moments{};  // a summary of the optimizer's second moments, now and then
   // For the chunks that this peer owns. Nothing: it drops its residuals.
   std::optional<Carry> carry{};
-  bool overlaps = false;  // the previous step is not settled yet
+  bool overlaps = false;   // the previous step is not settled yet
+  double own_samples = 0;  // of the request's weight; the rest is a follower's
 };
 
 struct TrainingWarning {
@@ -111,6 +130,7 @@ struct Review {
   Values moments;           // the group's mean, if they were averaged
   bool is_outside = false;  // this peer takes no part in the rounds
   bool is_too_old = false;  // its sponsor has not used its work
+  double own_samples = 0;   // so many of this peer's have reached the fragment's anchor
   std::optional<RunState> run_state;        // instead of rounds: what it has caught up with
   std::vector<FollowerWork> follower_work;  // for its next contributions
 };

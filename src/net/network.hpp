@@ -48,6 +48,7 @@ enum class Protocol : std::uint8_t {
   bulletin = 13,
   punch = 14,
   sighting = 15,
+  proximity = 16,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or

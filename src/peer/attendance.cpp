@@ -178,9 +178,10 @@ void Attendance::began_to_follow(Time now) {
 }
 
 bool Attendance::stops_following(Duration cycle, Duration period, std::uint32_t grid_dimensions,
-                                 Time now) {
+                                 Time now, bool is_worth_it) {
   const Duration as_member = cycle * exchanges_of_a_step(grid_dimensions);
-  const bool is_fast = as_member > Duration{0} && as_member < periods_of_a_cycle * period;
+  const bool is_fast =
+      as_member > Duration{0} && (is_worth_it || as_member < periods_of_a_cycle * period);
   if (!is_fast || now < follows_since_ + follows_for_) return false;
   state_ = State::catching_up;
   return true;

@@ -30,7 +30,7 @@ class Attendance {
   struct Moment {
     Time now{};
     std::uint64_t newest_step = 0;  // that anybody has begun
-    bool has_slow_link = false;     // SlowMembers::sets_the_pace()
+    bool has_slow_link = false;     // it sets the pace, and is in no site that is worth that
     bool has_company = true;        // a peer that could be in its group is connected
   };
 
@@ -112,7 +112,9 @@ class Attendance {
   bool tries_sponsor(const Moment& moment);
   void began_to_follow(Time now);
   // Whether it gives up its sponsor to catch up. `cycle` and `period`: as in Follower.
-  bool stops_following(Duration cycle, Duration period, std::uint32_t grid_dimensions, Time now);
+  // `is_worth_it`: its site adds more than the members would lose by a period of that cycle.
+  bool stops_following(Duration cycle, Duration period, std::uint32_t grid_dimensions, Time now,
+                       bool is_worth_it = false);
   // Its steps do not run ahead of the members'. Without a link, the exchange is to fail instead.
   static bool skips_exchange(std::uint64_t step, bool is_linked, const Moment& moment) {
     return moment.newest_step < step && is_linked;

@@ -21,13 +21,18 @@ StepOutcome without_rounds(Review review) {
 }  // namespace
 
 AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averager& averager,
-                                   MemberProgress& progress)
+                                   MemberProgress& progress, const Donor& donor,
+                                   const std::string& site)
     : network_(network),
       averager_(averager),
       progress_(progress),
       layout_(plan),
-      server_(network, layout_,
-              [this](const PeerId& says, RoundTime time) { slow_members_.hear(says, time); }),
+      reunion_(network, averager, donor, layout_.plan()),
+      sites_(network, site, [this] { return averager_.grid().dimensions() == 1; }),
+      server_(
+          network, layout_,
+          [this](const PeerId& says, RoundTime time) { slow_members_.hear(says, time); },
+          [this](const PeerId& peer) { return reunion_.keeps_anchor_for(peer); }),
       attendance_(plan),
       idle_(network.loop()) {}
 
@@ -36,6 +41,11 @@ Attendance::Moment AttendanceDriver::moment() const {
           .newest_step = averager_.newest_step(),
           .has_slow_link = slow_members_.sets_the_pace(),
           .has_company = averager_.anybody_there()};
+}
+
+bool AttendanceDriver::is_site_worth(double period_in_steps) const {
+  const double share = sites_.proximity().share_of_site();
+  return share > 0 && is_worth_its_period(share, period_in_steps);
 }
 
 void AttendanceDriver::note(const RunState& replica) {
@@ -79,7 +89,17 @@ void AttendanceDriver::leave_rounds() {
   if (attendance_.is_idle()) idle_.set();
 }
 
-void AttendanceDriver::step_ended(const StepReport& report, Admission& admission, Review& review) {
+Reunion::Step AttendanceDriver::step_begins(const StepRequest& request, Admission& admission) {
+  Reunion::Step step = reunion_.step_begins(request);
+  if (request.submission->change.empty()) return step;
+  const std::vector<PeerId> neighbors = sites_.proximity().neighbors();
+  admission.introduce(step.news, short_names_of(neighbors), server_.period_asked_for());
+  return step;
+}
+
+void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& report,
+                                  Admission& admission, Review& review) {
+  reunion_.step_ended(step, report, admission, review);
   if (!review.provenance.tempo) {
     attendance_.closing_step_ended(now());
     return stop_serving();
@@ -87,6 +107,8 @@ void AttendanceDriver::step_ended(const StepReport& report, Admission& admission
   for (const RoundReport& round : report.rounds) {
     tell_late_members(round, admission.is_narrowest(), review.provenance.tempo->costs);
   }
+  if (is_site_worth(cadence_for(review.provenance.tempo->costs).period_in_steps()))
+    slow_members_ = {};
   const Attendance::Duties duties =
       attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
   if (duties.shares_result && !admission.was_repaired()) {
@@ -120,6 +142,7 @@ Task<Review> AttendanceDriver::join(RunState own) {
 }
 
 Task<std::optional<StepOutcome>> AttendanceDriver::detour(StepRequest request) {
+  position_ = request.submission->provenance.tempo.value_or(Tempo()).position;
   if (attendance_.state() == Attendance::State::following) {
     auto outcome = co_await follow(*follower_, std::move(request));
     if (outcome) co_return outcome;
@@ -149,6 +172,11 @@ Review AttendanceDriver::conclude(Attendance::Arrival arrival, std::optional<Run
   if (state) stop_serving();
   Review review;
   review.is_outside = arrival.is_outside;
+  if (state) {
+    std::vector<PeerId> linked;
+    for (const Contact& peer : network_.connected_peers()) linked.push_back(peer.id);
+    reunion_.state_replaced(linked, review);
+  }
   review.run_state = std::move(state);
   return review;
 }
@@ -172,7 +200,8 @@ void AttendanceDriver::stand_aside() {
 Task<std::optional<RunState>> AttendanceDriver::replay() {
   const bool trusts_base = averager_.grid().dimensions() > 1 &&
                            attendance_.footing().is_of_a_grid() && server_.log().has_replica();
-  Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), trusts_base};
+  Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), trusts_base,
+                      position_, reunion_.can_merge()};
   Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start));
   std::optional<RunState> state;
   const bool is_near = co_await come_near(replayer);
@@ -186,7 +215,7 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
 }
 
 Task<bool> AttendanceDriver::keep_donor(Replayer& replayer) {
-  attendance_.seek_donor(replayer.replay().has_begun(), now());
+  attendance_.seek_donor(replayer.replay().waits_for_donor(), now());
   while (true) {
     const bool has_donor = co_await replayer.find_donor();
     const bool is_awaited = averager_.steps_before_awaited() < averager_.newest_step();
@@ -202,9 +231,16 @@ Task<bool> AttendanceDriver::come_near(Replayer& replayer) {
     if (attendance_.state() == Attendance::State::member) stand_aside();
     co_await replayer.await_news();
     if (replayer.replay().is_too_slow(network_.usual_round_trip(), now()))
-      attendance_.fell_behind();
+      give_up_or_slow_down(replayer.replay());
   }
   co_return false;
+}
+
+// The machines of a site share their link while they catch up, but not in the rounds.
+void AttendanceDriver::give_up_or_slow_down(Replay& replay) {
+  const auto machines = static_cast<double>(sites_.proximity().neighbors().size() + 1);
+  if (!is_site_worth(replay.steps_for_results(now()) / machines)) return attendance_.fell_behind();
+  replay.ask_for_longer_period();
 }
 
 Task<bool> AttendanceDriver::draw_level(Replayer& replayer) {
@@ -249,7 +285,9 @@ Task<std::optional<RunState>> AttendanceDriver::begin_to_follow() {
 // Nothing if this peer follows that sponsor no longer.
 Task<std::optional<StepOutcome>> AttendanceDriver::follow(Follower& follower, StepRequest request) {
   const Duration period = follower.period();
-  if (attendance_.stops_following(follower.cycle(), period, averager_.grid().dimensions(), now())) {
+  const bool is_worth_it = is_site_worth(seconds(follower.cycle()) / follower.local_step());
+  if (attendance_.stops_following(follower.cycle(), period, averager_.grid().dimensions(), now(),
+                                  is_worth_it)) {
     co_return std::nullopt;
   }
   const Time later = now() + follower_waits_for_step;

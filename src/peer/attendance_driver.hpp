@@ -2,13 +2,17 @@
 // steps, and exchanges a follower's model (docs/internals/rejoining.md). One thread: the loop's.
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <string>
 
 #include "average/admission.hpp"
 #include "average/averager.hpp"
+#include "average/site_finder.hpp"
 #include "average/slow_members.hpp"
 #include "peer/attendance.hpp"
 #include "peer/member_progress.hpp"
+#include "peer/reunion.hpp"
 #include "transfer/follower.hpp"
 #include "transfer/replayer.hpp"
 #include "transfer/replica_server.hpp"
@@ -18,7 +22,7 @@ namespace moshpit {
 class AttendanceDriver {
  public:
   AttendanceDriver(Network& network, const RunPlan& plan, Averager& averager,
-                   MemberProgress& progress);
+                   MemberProgress& progress, const Donor& donor, const std::string& site);
 
   // The Trainer's state, after each step and after each load.
   void note(const RunState& replica);
@@ -29,7 +33,10 @@ class AttendanceDriver {
   // leave_rounds().
   Task<std::optional<StepOutcome>> divert(StepRequest request);
   void leave_rounds();
-  void step_ended(const StepReport& report, Admission& admission, Review& review);
+  Reunion::Step step_begins(const StepRequest& request, Admission& admission);
+  Reunion& reunion() { return reunion_; }
+  void step_ended(const Reunion::Step& step, const StepReport& report, Admission& admission,
+                  Review& review);
 
   std::optional<DownloadProgress> download_progress() const;
   // Whether a peer outside the rounds may be about to ask for the run's final state.
@@ -38,6 +45,8 @@ class AttendanceDriver {
  private:
   Time now() const { return network_.loop().now(); }
   Attendance::Moment moment() const;
+  bool is_site_worth(double period_in_steps) const;
+  void give_up_or_slow_down(Replay& replay);
   Attendance::Step step_of(const StepRequest& request) const;
   void tell_late_members(const RoundReport& round, bool is_narrowest, const Costs& costs);
   Task<std::optional<StepOutcome>> detour(StepRequest request);
@@ -56,13 +65,16 @@ class AttendanceDriver {
   Averager& averager_;
   MemberProgress& progress_;
   ReplicaLayout layout_;
+  Reunion reunion_;
+  SiteFinder sites_;
   ReplicaServer server_;
   Attendance attendance_;
   SlowMembers slow_members_;  // a pure machine may not include one of another layer
   std::optional<Replayer> replayer_;
   std::optional<Follower> follower_;
   std::optional<DownloadProgress> downloaded_;
-  Event idle_;  // set when the last step under way has left
+  std::uint64_t position_ = 0;  // this peer's, at its latest request
+  Event idle_;                  // set when the last step under way has left
 };
 
 }  // namespace moshpit

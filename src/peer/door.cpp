@@ -65,6 +65,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
                      std::to_string(BandwidthLimit::least) + ", or 0 for no limit.");
   }
   if (auto problem = check_name(options.name)) return *std::move(problem);
+  if (auto problem = check_name(options.site, "site")) return *std::move(problem);
   auto identity = open_identity(options.identity);
   if (!identity) return identity.error();
   auto listen = listening_address(options);
@@ -84,6 +85,7 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
   membership.watch_only = invite.watch_only;
   door->participant_.emplace(loop, *door->transport_, door->identity_, std::move(membership));
   door->participant_->set_name(options.name.empty() ? host_name() : options.name);
+  door->participant_->set_site(options.site);
   door->tasks_.emplace(loop);
   door->thread_ = std::thread([&real = door->loop_] { real.run(); });
   return door;
@@ -194,7 +196,7 @@ void Peer::Door::spill_outdated_states(const std::stop_token& stop) {
     const auto copy =
         stop.stop_requested() ? std::nullopt : SpillFile::write(part.size(), stream_of(part));
     if (!copy) return;
-    call([&](Participant& participant) { participant.donor().replace(part, *copy); });
+    call([&](Participant& participant) { participant.replace_outdated(part, *copy); });
   }
 }
 

@@ -66,7 +66,8 @@ std::vector<MemberStatus> those_present(const std::vector<Standing>& standings) 
 }  // namespace
 
 MemberProgress::MemberProgress(Network& network, Directory& directory, const RunId& run,
-                               const RunPlan& plan, Averager& averager, std::string name)
+                               const RunPlan& plan, Averager& averager, std::string name,
+                               std::string site)
     : network_(network),
       directory_(directory),
       run_(run),
@@ -74,7 +75,9 @@ MemberProgress::MemberProgress(Network& network, Directory& directory, const Run
       averager_(averager),
       standings_(network.loop(), directory, run),
       news_(network.loop()),
-      name_(std::move(name)) {
+      name_(std::move(name)),
+      site_(std::move(site)),
+      averages_(plan.fragments) {
   if (plan.mode == TrainingMode::collective) board_.emplace(plan.target_batch, network.id());
 }
 
@@ -102,6 +105,7 @@ void MemberProgress::hand_over() {
 
 void MemberProgress::step_ended(const StepOutcome& outcome) {
   log_.step_ended(outcome, averager_.anybody_there());
+  averages_.step_ended(outcome, averager_.anybody_there(), network_.loop().now());
   const StepReport& report = outcome.report;
   auto& all = progress_.lost;
   for (const RoundReport& round : report.rounds) {
@@ -128,6 +132,8 @@ PeerHealth MemberProgress::health() const {
   const Time now = network_.loop().now();
   PeerHealth health = log_.health(now);
   health.name = name_;
+  health.site = site_;
+  averages_.add_to(health, now);
   health.time_use = time_use_;
   health.activity = activity_;
   if (activity_ != Activity::training) health.activity_time = now - activity_began_;

@@ -15,6 +15,7 @@
 #include "loop/task.hpp"
 #include "moshpit/peer.hpp"
 #include "net/network.hpp"
+#include "peer/average_log.hpp"
 #include "peer/health_log.hpp"
 #include "peer/progress_board.hpp"
 #include "peer/standings.hpp"
@@ -26,7 +27,7 @@ class MemberProgress {
  public:
   // All but the run outlive it.
   MemberProgress(Network& network, Directory& directory, const RunId& run, const RunPlan& plan,
-                 Averager& averager, std::string name);
+                 Averager& averager, std::string name, std::string site);
 
   // To be told by follow(), which takes the latest if this is called often.
   void publish(std::uint64_t local_steps, double loss);
@@ -90,8 +91,10 @@ class MemberProgress {
   Progress progress_;  // to be told
   Event news_;         // some of it has not been
   std::string name_;
+  std::string site_;
   TimeUse time_use_;
   HealthLog log_;
+  AverageLog averages_;
   Activity activity_ = Activity::training;
   Time activity_began_{};
   std::function<std::string()> explain_;

@@ -65,10 +65,10 @@ std::optional<Error> fit_to_invite(PeerOptions& options, const Invite& invite) {
   return std::nullopt;
 }
 
-std::optional<Error> check_name(const std::string& name) {
+std::optional<Error> check_name(const std::string& name, const std::string& of) {
   if (plain_text(name, peer_name_limit) == name) return std::nullopt;
   return Error(ErrorCode::invalid_argument,
-               "The machine name '" + printable(name) + "' cannot be shown: use at most " +
+               "The " + of + " name '" + printable(name) + "' cannot be shown: use at most " +
                    std::to_string(peer_name_limit) +
                    " bytes of UTF-8, without control characters such as line breaks.");
 }

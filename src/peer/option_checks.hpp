@@ -20,7 +20,7 @@ Result<std::optional<Address>> advertised_address(const PeerOptions& options,
 // A watch-only invite admits only an observer, which is then made outbound-only.
 std::optional<Error> fit_to_invite(PeerOptions& options, const Invite& invite);
 
-std::optional<Error> check_name(const std::string& name);
+std::optional<Error> check_name(const std::string& name, const std::string& of = "machine");
 
 // These two apply to the peer that starts a run.
 std::optional<Error> check_place(const RunPlan& plan, const PeerOptions& options);

@@ -46,7 +46,9 @@ Participant::Participant(Loop& loop, Transport& transport, const Credentials& cr
       dial_back_(network_),
       directory_(network_),
       donor_(network_, directory_, donors_key()),
-      keeps_up_(loop) {}
+      keeps_up_(loop) {
+  donor_.pass_on_from([this](PieceQuestion question) { return relay_.piece(question); });
+}
 
 void Participant::found(RunPlan plan, std::optional<std::uint64_t> place, std::uint64_t steps_begun,
                         bool observer) {
@@ -66,14 +68,27 @@ void Participant::become_member(RunPlan plan) {
   options.keeps_groups = plan.mode == TrainingMode::automatic;
   averager_.emplace(network_, directory_, std::move(options));
   plan_ = std::move(plan);
-  progress_.emplace(network_, directory_, run_, *plan_, *averager_, name_);
+  progress_.emplace(network_, directory_, run_, *plan_, *averager_, name_, site_);
   if (plan_->mode == TrainingMode::automatic && plan_->fragments > 1)
-    attendance_.emplace(network_, *plan_, *averager_, *progress_);
+    attendance_.emplace(network_, *plan_, *averager_, *progress_, donor_, site_);
+  if (attendance_) lend_anchors();
   helper_contacts_.emplace(network_, tunnels_, directory_);
   donor_.offer_plan([this] {
     return PlanAnswer{*plan_, averager_->steps_over(), averager_->shapes()};
   });
-  donor_.share_line([this] { return averager_->line_in_use(); });
+  // A late peer merges with the run afterwards, and a slow download would make that harder.
+  if (!attendance_) donor_.share_line([this] { return averager_->line_in_use(); });
+}
+
+// At the run's end a late peer needs the newest state.
+void Participant::lend_anchors() {
+  donor_.lend([this](const PeerId& peer) { attendance_->reunion().lend_to(peer); },
+              [this] { return plan_->steps == 0 || averager_->newest_step() < plan_->steps; });
+}
+
+void Participant::replace_outdated(const Values& part, const Values& copy) {
+  donor_.replace(part, copy);
+  if (attendance_) attendance_->reunion().replace(part, copy);
 }
 
 Task<Result<void>> Participant::join(Application application, Time deadline) {
@@ -115,7 +130,7 @@ Task<Result<RunState>> Participant::fetch_state(Time deadline, OwnState* own) {
   if (!catch_up_ || catch_up_->is_old()) {
     Download download(network_.loop().now(), plan_->elements + plan_->attachments);
     if (own != nullptr) download.begin_with(std::move(*own));
-    catch_up_.emplace(network_, directory_, donors_key(), std::move(download));
+    catch_up_.emplace(network_, directory_, donors_key(), std::move(download), &relay_);
   }
   const bool complete = co_await catch_up_->run(deadline);
   if (complete) co_return take_state();
@@ -125,7 +140,8 @@ Task<Result<RunState>> Participant::fetch_state(Time deadline, OwnState* own) {
 }
 
 Result<RunState> Participant::take_state() {
-  RunState state = catch_up_->download().take();
+  RunState state = catch_up_->take();
+  if (attendance_) attendance_->reunion().state_downloaded();
   averager_->learn_clock(state.step);
   return state;
 }
@@ -254,24 +270,36 @@ Task<StepOutcome> Participant::average_once(StepRequest request) {
 Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
   Admission admission(request, plan_->outlier_factor, plan_->weight_limit);
   const std::uint64_t length = length_of(*plan_, Averaged::state, request.fragment);
+  const auto step = attendance_ ? attendance_->step_begins(request, admission) : Reunion::Step();
   auto outcome = co_await averager_->step(std::move(request), &admission);
-  if (admission.needs_group_again()) co_await average_extras(admission, length);
+  if (admission.needs_group_again()) co_await average_extras(admission, step, length);
   Review review = admission.review();
   review.can_overlap = averager_->can_overlap();
   review.round_trip = network_.usual_round_trip();
   review.bandwidth_limit = network_.line_limit();
-  if (attendance_) attendance_->step_ended(outcome.report, admission, review);
+  if (attendance_) attendance_->step_ended(step, outcome.report, admission, review);
   outcome.review = std::make_shared<const Review>(std::move(review));
   co_return outcome;
 }
 
-Task<> Participant::average_extras(Admission& admission, std::uint64_t state_length) {
+Task<RoundReport> Participant::repair(Admission& admission, const Reunion::Step& step,
+                                      std::uint64_t state_length) {
+  if (attendance_) {
+    auto merged = co_await attendance_->reunion().merge(step, admission);
+    if (merged) co_return *std::move(merged);
+  }
+  const Group group = *admission.group_for_state();
+  WeightedVector state = admission.state_to_give(state_length);
+  auto report = co_await averager_->average_state_in(group, state);
+  admission.state_averaged(report, std::move(state.values));
+  co_return report;
+}
+
+Task<> Participant::average_extras(Admission& admission, const Reunion::Step& step,
+                                   std::uint64_t state_length) {
   if (admission.group_for_state()) {
-    const Group group = *admission.group_for_state();
-    WeightedVector state = admission.state_to_give(state_length);
-    const auto report = co_await averager_->average_state_in(group, state);
-    admission.state_averaged(report, std::move(state.values));
-    if (report.view.count() != group.size()) co_return;
+    const auto report = co_await repair(admission, step, state_length);
+    if (report.view.count() != report.members.size()) co_return;
   }
   if (!admission.group_for_moments()) co_return;
   const Group group = *admission.group_for_moments();

@@ -38,8 +38,9 @@ class Participant {
   Participant(Loop& loop, Transport& transport, const Credentials& credentials,
               Membership membership);
 
-  // PeerOptions::name. Requires: not a member yet.
+  // PeerOptions::name and site. Requires: not a member yet.
   void set_name(std::string name) { name_ = std::move(name); }
+  void set_site(std::string site) { site_ = std::move(site); }
 
   // Begins the run as its first member. An observer takes no place on the grid.
   void found(RunPlan plan, std::optional<std::uint64_t> place, std::uint64_t steps_begun = 0,
@@ -64,6 +65,8 @@ class Participant {
   Donor::Leftovers defer_state(RunState state, std::function<void(const RunState&)> hash);
   std::size_t states_offered() const { return donor_.states(); }
   Donor& donor() { return donor_; }
+  // As Donor::replace(), also in the anchors that are kept for late peers.
+  void replace_outdated(const Values& part, const Values& copy);
   bool serves_late_peer() const {
     return donor_.has_taker() || (attendance_ && attendance_->expects_late_peer());
   }
@@ -114,17 +117,22 @@ class Participant {
   Task<StepOutcome> average_in_rounds(StepRequest request);
   Task<StepOutcome> average_once(StepRequest request);
   Task<StepOutcome> average_reviewed(StepRequest request);
-  Task<> average_extras(Admission& admission, std::uint64_t state_length);
+  Task<> average_extras(Admission& admission, const Reunion::Step& step,
+                        std::uint64_t state_length);
+  Task<RoundReport> repair(Admission& admission, const Reunion::Step& step,
+                           std::uint64_t state_length);
   Task<> await_next_step(std::uint64_t step);
   bool is_last(std::uint64_t step) const;
   Task<> keep_up();
   Task<Result<RunState>> fetch_state(Time deadline, OwnState* own);
   void become_member(RunPlan plan);
   Result<RunState> take_state();
+  void lend_anchors();
   DirectoryKey donors_key() const;
 
   RunId run_;
   std::string name_;
+  std::string site_;
   Network network_;
   Tunnels tunnels_;
   Puncher puncher_{network_};
@@ -132,6 +140,7 @@ class Participant {
   BandwidthProbe probe_{network_};
   Bulletins bulletins_{network_};
   KademliaDirectory directory_;
+  PieceRelay relay_{network_.loop()};
   Donor donor_;
   std::optional<CatchUp> catch_up_;  // the last or present one
   std::optional<RunPlan> plan_;

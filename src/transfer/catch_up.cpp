@@ -59,13 +59,28 @@ Task<Result<PlanAnswer>> fetch_plan(Network& network, Contact member, Time deadl
                                                "install the same moshpit release on all peers.");
 }
 
-CatchUp::CatchUp(Network& network, Directory& directory, DirectoryKey key, Download download)
+CatchUp::CatchUp(Network& network, Directory& directory, DirectoryKey key, Download download,
+                 PieceRelay* relay)
     : network_(network),
       directory_(directory),
       key_(key),
       download_(std::move(download)),
+      relay_(relay),
       complete_(network.loop()),
-      questions_(network.loop()) {}
+      questions_(network.loop()) {
+  if (relay_ != nullptr) relay_->follow(&download_);
+}
+
+CatchUp::~CatchUp() {
+  if (relay_ != nullptr) relay_->follow(nullptr);
+}
+
+RunState CatchUp::take() {
+  const std::optional<Digest> name = download_.name();
+  RunState state = download_.take();
+  if (relay_ != nullptr) relay_->keep(name.value(), state.values);
+  return state;
+}
 
 Task<bool> CatchUp::run(Time deadline) {
   deadline_ = deadline;
@@ -140,19 +155,34 @@ Task<> CatchUp::ask_offers(Contact donor) {
   told_.emplace_back(donor.id, *offers);
 }
 
-Task<> CatchUp::ask(Download::Question question, Contact donor) {
+Task<> CatchUp::ask(Download::Question question, Contact donor, bool insists) {
   Bytes bytes =
-      encode(question.piece ? TrainQuestion(PieceQuestion{question.state, *question.piece})
+      encode(question.piece ? TrainQuestion(PieceQuestion{question.state, *question.piece, insists})
                             : TrainQuestion(ManifestQuestion{question.state, question.first}));
   const Time limit = network_.loop().now() + longest_queue;
   auto answer = co_await network_.ask(donor, Protocol::train, std::move(bytes), limit);
   const Time now = network_.loop().now();
-  if (answer) {
+  if (auto referral =
+          answer && question.piece && !insists ? decode_referral(*answer) : std::nullopt) {
+    questions_.spawn(follow_referral(question, donor, std::move(referral->peer)));
+  } else if (answer) {
     download_.answered(question, *std::move(answer), now);
   } else {
     download_.failed(question, now);
   }
   go_on();
+}
+
+Task<> CatchUp::follow_referral(Download::Question question, Contact donor, Contact fellow) {
+  if (!unhelpful_.contains(fellow.id)) {
+    Bytes bytes = encode(TrainQuestion(PieceQuestion{question.state, *question.piece, true}));
+    const Time limit = network_.loop().now() + 2 * PieceRelay::longest_wait;
+    auto answer = co_await network_.ask(fellow, Protocol::train, std::move(bytes), limit);
+    if (answer && download_.passed_on(question, *std::move(answer), network_.loop().now()))
+      co_return go_on();
+    unhelpful_.insert(fellow.id);
+  }
+  co_await ask(question, donor, true);
 }
 
 Task<> CatchUp::watch() {
@@ -169,6 +199,7 @@ bool CatchUp::is_old() const {
 }
 
 void CatchUp::go_on() {
+  if (relay_ != nullptr) relay_->look_again();
   if (download_.complete()) return complete_.set();
   if (network_.loop().now() >= deadline_) return;  // nobody waits for it
   for (const Download::Question& question : download_.questions(network_.loop().now())) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "moshpit/peer.hpp"
 #include "net/network.hpp"
 #include "transfer/download.hpp"
+#include "transfer/piece_relay.hpp"
 #include "wire/train_messages.hpp"
 
 namespace moshpit {
@@ -35,8 +37,12 @@ Task<Result<PlanAnswer>> fetch_plan(Network& network, Contact member, Time deadl
 // Drives one download, in as many calls as it takes. Network and directory outlive it.
 class CatchUp {
  public:
-  // `key`: where donors of the run stand in the directory.
-  CatchUp(Network& network, Directory& directory, DirectoryKey key, Download download);
+  // `key`: where donors of the run stand in the directory. The relay outlives it.
+  CatchUp(Network& network, Directory& directory, DirectoryKey key, Download download,
+          PieceRelay* relay = nullptr);
+  CatchUp(const CatchUp&) = delete;
+  CatchUp& operator=(const CatchUp&) = delete;
+  ~CatchUp();
 
   // Until the download is complete. False if the deadline came first: then nothing more is asked
   // for, but what was still counts when it comes, and the next call goes on from there.
@@ -44,6 +50,9 @@ class CatchUp {
 
   // What it has is of no use any more: it was taken, or is complete and nobody came for it.
   bool is_old() const;
+
+  // Requires: the download is complete.
+  RunState take();
 
   // To be taken when it is complete, or when it is given up and this with it.
   Download& download() { return download_; }
@@ -53,7 +62,8 @@ class CatchUp {
   Task<> look_for_donors();
   Task<> survey();
   Task<> ask_offers(Contact donor);
-  Task<> ask(Download::Question question, Contact donor);
+  Task<> ask(Download::Question question, Contact donor, bool insists = false);
+  Task<> follow_referral(Download::Question question, Contact donor, Contact fellow);
   Task<> watch();
   std::vector<Contact> donors_in(std::vector<Record> records) const;
   void go_on();
@@ -64,6 +74,8 @@ class CatchUp {
   Download download_;
   std::map<PeerId, Contact> contacts_;
   std::vector<std::pair<PeerId, StateOffers>> told_;  // in the survey under way
+  PieceRelay* relay_;
+  std::set<PeerId> unhelpful_;  // late peers that have not passed a piece on
   Time deadline_;
   Event complete_;
   TaskGroup questions_;

@@ -44,6 +44,11 @@ constexpr Duration hashing_awaited = 500ms;
 // A state that has stood for so long may be the one that a late peer is getting from other donors.
 constexpr Duration state_rests = 1s;
 
+// A state that nobody has asked for during this time is not being downloaded any more.
+constexpr Duration download_rests = 3s;
+// A peer that is served at the speed of the link asks again within this time.
+constexpr Duration between_pieces = 1s;
+
 StateOffer offer_of(const RunState& state, std::uint64_t elements, const Digest& name) {
   return {state.step, elements, name, state.work, state.position};
 }
@@ -111,7 +116,8 @@ Task<> Donor::hash_for(OffersQuestion question, PeerId newcomer) {
     const bool is_here = find(*question.taken, newcomer) != nullptr;
     if (is_here || now < deferred_->since + state_rests) co_return;
   }
-  if (is_behind() && not_hashing_.is_set()) {
+  if (is_behind() && not_hashing_.is_set() && download_to_join() == nullptr) {
+    if (lent_) lent_(newcomer);
     let_go();
     not_hashing_.reset();
     deferred_->is_requested = true;
@@ -159,6 +165,24 @@ bool Donor::has_taker() const {
     return state.named_at > network_.loop().now() - offer_stands &&
            std::ranges::any_of(state.takers, is_linked);
   });
+}
+
+std::set<PeerId> Donor::takers() const {
+  std::set<PeerId> linked;
+  for (const State& state : states_) {
+    for (const PeerId& peer : state.takers) {
+      if (network_.connected(peer)) linked.insert(peer);
+    }
+  }
+  return linked;
+}
+
+Donor::State* Donor::download_to_join() {
+  if (!joins_downloads_ || !joins_downloads_()) return nullptr;
+  const auto found = std::ranges::find_if(states_, [this](const State& state) {
+    return state.named_at > network_.loop().now() - download_rests;
+  });
+  return found == states_.end() ? nullptr : &*found;
 }
 
 void Donor::is_level(const PeerId& peer) {
@@ -220,7 +244,7 @@ Task<Bytes> Donor::answer(Contact from, Bytes question) {
   if (!part) co_return plan_ ? encode(plan_()) : Bytes();
   const PieceQuestion wanted = *part;
   question = Bytes();  // whatever else was in it need not wait
-  auto bytes = co_await piece(from.id, wanted);
+  auto bytes = co_await piece_or_referral(std::move(from), wanted);
   co_return std::move(bytes);
 }
 
@@ -256,6 +280,11 @@ Bytes Donor::offers(const OffersQuestion& question, const PeerId& newcomer) {
   let_go();
   reserved_until_ = {};
   if (states_.empty()) return {};
+  if (State* const shared = question.taken ? nullptr : download_to_join()) {
+    shared->named_at = std::max(shared->named_at, std::optional(network_.loop().now()));
+    return encode(StateOffers{shared->offer});
+  }
+  if (lent_ && !deferred_ && !question.taken) lent_(newcomer);
   if (states_.size() == states_kept) let_go_of_idle();
   StateOffers all;
   for (const State& state : states_) all.push_back(state.offer);
@@ -270,6 +299,30 @@ Bytes Donor::offers(const OffersQuestion& question, const PeerId& newcomer) {
 Bytes Donor::manifest(const ManifestQuestion& question, const PeerId& taker) {
   const State* state = find(question.state, taker);
   return state ? encode(StateManifest{state->content.digests_from(question.first)}) : Bytes();
+}
+
+// A donor with an idle link gives the piece itself, so nobody stays behind a slow peer for long.
+Task<Bytes> Donor::piece_or_referral(Contact to, PieceQuestion question) {
+  if (!has(question, to.id)) {
+    const Place place(waiting_, to.id);
+    if (!source_ || waiting_[to.id] > waiting_limit) co_return Bytes();
+    auto passed_on = co_await source_(question);
+    co_return std::move(passed_on);
+  }
+  const auto before = find(question.state, to.id)->chains.join(question.piece, to);
+  if (before && !question.insists && network_.connected(before->id) && is_busy_beside(to.id))
+    co_return encode(Referral{*before});
+  served_at_[to.id] = network_.loop().now();
+  auto bytes = co_await piece(to.id, question);
+  co_return std::move(bytes);
+}
+
+bool Donor::is_busy_beside(const PeerId& asker) {
+  return std::ranges::any_of(served_at_, [&](const auto& one) {
+    const auto& [peer, served] = one;
+    const bool is_on_its_way = network_.on_its_way(peer).value_or(0) > smallest_state_piece / 2;
+    return peer != asker && (is_on_its_way || network_.loop().now() < served + between_pieces);
+  });
 }
 
 // The state may be let go of while the piece waits.

@@ -19,6 +19,7 @@
 #include "moshpit/peer.hpp"
 #include "net/network.hpp"
 #include "transfer/hashed_state.hpp"
+#include "transfer/piece_chains.hpp"
 #include "transfer/turn.hpp"
 #include "wire/train_messages.hpp"
 
@@ -58,6 +59,21 @@ class Donor final : public Service {
   // Whether a linked peer has asked for a state within the last seconds.
   bool has_taker() const;
 
+  // The linked peers that have begun with a state, and have not averaged here since.
+  std::set<PeerId> takers() const;
+
+  // Where a piece comes from that this peer is still downloading itself.
+  void pass_on_from(std::function<Task<Bytes>(PieceQuestion)> source) {
+    source_ = std::move(source);
+  }
+  // For a run that can merge a state with what it has become since. `lent` hears of each peer that
+  // is about to get the newest state. While `has_use` holds, late peers join a download that is
+  // under way instead, because then they can pass its pieces on.
+  void lend(std::function<void(const PeerId&)> lent, std::function<bool()> has_use) {
+    lent_ = std::move(lent);
+    joins_downloads_ = std::move(has_use);
+  }
+
   // This peer averages, and needs no state any more.
   void is_level(const PeerId& peer);
 
@@ -72,7 +88,7 @@ class Donor final : public Service {
   Task<Bytes> answer(Contact from, Bytes question) override;
   Task<Bytes> answer_watcher(PeerId from, Bytes question) override;  // only with the plan
   void hear(const PeerId&, Bytes) override {}
-  void disconnected(const PeerId&, LinkEnd) override {}
+  void disconnected(const PeerId& peer, LinkEnd) override { served_at_.erase(peer); }
 
  private:
   struct State {
@@ -80,6 +96,7 @@ class Donor final : public Service {
     HashedState content;
     std::optional<Time> named_at{};  // to a newcomer, or by one
     std::set<PeerId> takers{};       // who has begun with it
+    PieceChains chains{};
 
     Time needed_until() const;
   };
@@ -99,7 +116,10 @@ class Donor final : public Service {
   Task<> hash_for(OffersQuestion question, PeerId newcomer);
   Bytes offers(const OffersQuestion& question, const PeerId& newcomer);
   Bytes manifest(const ManifestQuestion& question, const PeerId& taker);
+  Task<Bytes> piece_or_referral(Contact to, PieceQuestion question);
   Task<Bytes> piece(PeerId to, PieceQuestion question);
+  bool is_busy_beside(const PeerId& asker);
+  State* download_to_join();
   double line_in_use() const { return line_ ? line_() : 0; }
   bool has(const PieceQuestion& question, const PeerId& taker);
   State* find(const Digest& state, const PeerId& taker);
@@ -114,6 +134,9 @@ class Donor final : public Service {
   DirectoryKey key_;
   std::function<PlanAnswer()> plan_;
   std::function<double()> line_;
+  std::function<Task<Bytes>(PieceQuestion)> source_;
+  std::function<void(const PeerId&)> lent_;
+  std::function<bool()> joins_downloads_;
   std::vector<State> states_;          // the newest last
   std::vector<HashedState> unneeded_;  // since the last offer
   std::optional<Deferred> deferred_;
@@ -121,6 +144,7 @@ class Donor final : public Service {
   Event not_hashing_;
   Turn turn_;
   std::map<PeerId, std::size_t> waiting_;  // pieces, by who waits for them
+  std::map<PeerId, Time> served_at_;       // when each last asked for a piece that was not referred
   Event offers_something_;
   TaskGroup tasks_;
 };

@@ -274,22 +274,49 @@ void Download::take_manifest(const Question& question, const Bytes& answer) {
   missing_ = to_ask_.size();
 }
 
+std::optional<Bytes> Download::verified(std::uint32_t piece, Bytes answer) const {
+  auto came = decode_state_piece(std::move(answer));
+  if (!came || came->piece != piece ||
+      came->values.size() != pieces().length(piece) * sizeof(float) ||
+      sha256(came->values) != manifest_[piece]) {
+    return std::nullopt;
+  }
+  return std::move(came->values);
+}
+
+bool Download::passed_on(const Question& question, Bytes answer, Time now) {
+  if (name() != question.state || !manifest_known_ || was_taken()) return false;
+  const std::size_t size = answer.size();
+  const auto values = verified(question.piece.value(), std::move(answer));
+  if (!values) return false;
+  go_on_to(now);
+  received_ += size;
+  heard(question.donor, true);
+  keep_piece(question.donor, *question.piece, *values);
+  return true;
+}
+
+std::optional<Values> Download::piece(std::uint32_t index) const {
+  if (!manifest_known_ || index >= here_.size() || !here_[index]) return std::nullopt;
+  return content_.values().part(pieces().begin(index), pieces().length(index));
+}
+
 void Download::take_piece(const PeerId& from, std::uint32_t piece, Bytes answer) {
   if (!manifest_known_) return;
-  const std::uint64_t length = pieces().length(piece);
-  auto came = decode_state_piece(std::move(answer));
-  if (!came || came->piece != piece || came->values.size() != length * sizeof(float) ||
-      sha256(came->values) != manifest_[piece]) {
-    return drop(from, "piece " + std::to_string(piece) + " that it sent fails the checksum");
-  }
+  const auto values = verified(piece, std::move(answer));
+  if (values) return keep_piece(from, piece, *values);
+  drop(from, "piece " + std::to_string(piece) + " that it sent fails the checksum");
+}
+
+void Download::keep_piece(const PeerId& from, std::uint32_t piece, const Bytes& values) {
   std::erase(donors_[from].asked, piece);
   if (here_[piece]) return;
   // It may have been given back after a silence.
   std::erase(to_ask_, piece);
-  const auto place = content_.part(pieces().begin(piece), length);
-  std::memcpy(place.data(), came->values.data(), came->values.size());
+  const auto place = content_.part(pieces().begin(piece), pieces().length(piece));
+  std::memcpy(place.data(), values.data(), values.size());
   here_[piece] = true;
-  bytes_ += came->values.size();
+  bytes_ += values.size();
   last_piece_ = now_;
   --missing_;
 }

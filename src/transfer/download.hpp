@@ -59,6 +59,9 @@ class Download {
   // What is to be asked now. Each is answered once, or failed once.
   std::vector<Question> questions(Time now);
   void answered(const Question& question, Bytes answer, Time now);
+  // The same for a piece that another peer has passed on. False, and to no effect, unless it is
+  // the right one.
+  bool passed_on(const Question& question, Bytes answer, Time now);
   // The donor cannot be reached.
   void failed(const Question& question, Time now);
 
@@ -73,6 +76,12 @@ class Download {
   // Once. Requires: complete().
   RunState take();
   bool was_taken() const { return complete() && here_.empty(); }
+
+  // For other late peers: the state that is being taken, and those of its values that are here.
+  std::optional<Digest> name() const {
+    return choice_ ? std::optional(choice_->state.state) : std::nullopt;
+  }
+  std::optional<Values> piece(std::uint32_t index) const;
 
   // Whether it knows too few donors to be fast, or none at all.
   bool wants_donors() const;
@@ -115,7 +124,9 @@ class Download {
   bool worthwhile(const Donor& donor) const;
   void heard(const PeerId& id, bool with_a_piece);
   void take_manifest(const Question& question, const Bytes& answer);
+  std::optional<Bytes> verified(std::uint32_t piece, Bytes answer) const;
   void take_piece(const PeerId& from, std::uint32_t piece, Bytes answer);
+  void keep_piece(const PeerId& from, std::uint32_t piece, const Bytes& values);
   void give_back(Donor& donor);
   void forget(Donor& donor);
   void drop(const PeerId& id, std::string reason);

@@ -1,6 +1,7 @@
 #include "transfer/follower.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <fmt/format.h>
 #include <memory>
 #include <utility>
@@ -125,6 +126,9 @@ Review Follower::review_of(const StepRequest& request) const {
   review.is_outside = true;
   review.is_outlier = head_.verdict == WorkVerdict::outlier;
   review.is_too_old = head_.verdict == WorkVerdict::too_old;
+  if (head_.verdict == WorkVerdict::counts && cycle_ > Duration{0}) {
+    review.own_samples = request.weight * std::sqrt(std::min(1.0, head_.period / seconds(cycle_)));
+  }
   if (review.is_outlier) {
     review.warnings.push_back(
         {"outlier This peer",

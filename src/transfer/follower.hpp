@@ -29,6 +29,7 @@ class Follower {
   Duration cycle() const { return cycle_; }
   // The members' period.
   Duration period() const { return from_seconds(head_.period); }
+  double local_step() const { return head_.local_step; }  // in seconds
 
  private:
   struct Transfer {

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <numeric>
 
+#include "base/codec_traits.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -23,6 +25,8 @@ constexpr int round_trips_of_a_trial = 20;
 // The members slow down a little while they send, so a somewhat lower rate may still do.
 constexpr double hopeless_rate = 0.75;
 constexpr std::uint64_t most_states_received = 6;
+// Of the members' optimizer steps. A peer that has made fewer was frozen, or adds little.
+constexpr double share_worth_merging = 0.2;
 
 double sum_of(const std::vector<double>& work) {
   return std::accumulate(work.begin(), work.end(), 0.0);
@@ -33,8 +37,26 @@ double sum_of(const std::vector<double>& work) {
 Replay::Replay(const ReplicaLayout& layout, Start start)
     : layout_(layout), start_(std::move(start)), pieces_(layout.pieces().size()) {}
 
+ReplicaQuestion Replay::head_question(Time now) const {
+  return {.step = start_.base.step,
+          .period = asks_for_longer_period_ ? 2 * time_of_results(now) : 0};
+}
+
+// A replay costs the members nothing. But it downloads the fragments that their log cannot bring,
+// and after a few periods it drops what this peer has done meanwhile.
+bool Replay::is_better_merged(const ReplicaHead& head) const {
+  const RunState& base = start_.base;
+  if (!(began_ ? can_merge_ : start_.can_merge && head.can_merge)) return false;
+  if (head.fingerprints.empty() || head.fingerprints != fingerprints_of(base)) return true;
+  if (began_ || head.step <= base.step + near_periods * layout_.plan().fragments) return false;
+  const auto since_base = [&](std::uint64_t position) {
+    return static_cast<double>(position - std::min(position, base.position));
+  };
+  return since_base(start_.position) >= share_worth_merging * since_base(head.position);
+}
+
 void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now) {
-  if (!head || head->work.size() != layout_.plan().fragments ||
+  if (!head || head->work.size() != layout_.plan().fragments || is_better_merged(*head) ||
       std::ranges::max(head->work) < start_.work ||
       sum_of(head->work) <= sum_of(start_.base.work_by_fragment)) {
     donors_.erase(peer);
@@ -69,6 +91,7 @@ void Replay::release(Piece& piece) {
 
 void Replay::begin(const ReplicaHead& head, Time now) {
   began_ = now;
+  can_merge_ = start_.can_merge && head.can_merge;
   values_ = SharedDraft(layout_.elements());
   const Fingerprints own = fingerprints_of(start_.base);
   if (own.size() != head.fingerprints.size()) return;
@@ -134,6 +157,7 @@ std::vector<std::pair<PeerId, ReplicaQuestion>> Replay::questions(Duration round
     awaited_ += piece.expected;
     awaited_from_[*donor] += piece.expected;
     all.emplace_back(*donor, ReplicaQuestion{ReplicaQuestion::Kind::fetch, i, piece.step});
+    all.back().second.results_only = can_merge_ && layout_.pieces()[i].fragment;
   }
   return all;
 }
@@ -171,8 +195,22 @@ bool Replay::is_too_slow(Duration round_trip, Time now) const {
   const Duration spent = now - began_.value_or(now);
   if (spent < std::max(least_trial, round_trips_of_a_trial * round_trip)) return false;
   const double best_rate = static_cast<double>(received_ + awaited_) / seconds(spent);
-  return best_rate < hopeless_rate * newest_.logged_rate ||
-         received_ > most_states_received * layout_.elements() * sizeof(float);
+  return (best_rate < hopeless_rate * newest_.logged_rate && !asks_for_longer_period_) ||
+         has_received_too_much();
+}
+
+bool Replay::has_received_too_much() const {
+  return received_ > most_states_received * layout_.elements() * sizeof(float);
+}
+
+double Replay::time_of_results(Time now) const {
+  const double bytes =
+      static_cast<double>(layout_.plan().changes) * bits_per_value(Codec::int1) / 8;
+  return bytes * seconds(now - began_.value_or(now)) / static_cast<double>(received_ + 1);
+}
+
+double Replay::steps_for_results(Time now) const {
+  return has_received_too_much() ? HUGE_VAL : time_of_results(now) / newest_.local_step;
 }
 
 std::optional<std::uint64_t> Replay::step() const {

@@ -23,17 +23,20 @@ class Replay {
     double work = 0;  // of this peer's state; a donor has as much, and more than the base
     // The replicas of a grid differ a little, so its members' fingerprints say nothing.
     bool trusts_base = false;
+    std::uint64_t position = 0;  // this peer's, which its own steps have raised since the base
+    bool can_merge = false;      // it knows of peers that have had its anchors
   };
 
   Replay(const ReplicaLayout& layout, Start start);
 
-  ReplicaQuestion head_question() const { return {.step = start_.base.step}; }
+  ReplicaQuestion head_question(Time now) const;
   // Nothing if the peer has refused, or is gone.
   void hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now);
   std::vector<std::pair<PeerId, ReplicaQuestion>> questions(Duration round_trip, Time now);
   void answered(const PeerId& donor, const ReplicaQuestion& question, ByteView answer);
 
-  bool has_begun() const { return began_.has_value(); }
+  // Whether it would be a loss to give up without one.
+  bool waits_for_donor() const { return began_ && !can_merge_; }
   bool has_donor() const { return !donors_.empty(); }
   // So little is left that the members can wait for it.
   bool is_near() const;
@@ -41,6 +44,10 @@ class Replay {
   Duration longest_wait(Duration round_trip) const;
   // The members make results faster than they come here.
   bool is_too_slow(Duration round_trip, Time now) const;
+  // In the members' local steps: how long one period's results take at the rate so far.
+  double steps_for_results(Time now) const;
+  // From now on the members are asked to leave half of that rate for the missing pieces.
+  void ask_for_longer_period() { asks_for_longer_period_ = true; }
   // The step that all pieces have, if it is the newest one of any donor.
   std::optional<std::uint64_t> step() const;
   // Requires: step().
@@ -55,6 +62,9 @@ class Replay {
     PeerId asked{};
   };
 
+  bool is_better_merged(const ReplicaHead& head) const;
+  bool has_received_too_much() const;
+  double time_of_results(Time now) const;
   void release(Piece& piece);
   void pass_over_silent_donors(Time now);
   void begin(const ReplicaHead& head, Time now);
@@ -73,6 +83,8 @@ class Replay {
   ReplicaHead newest_;
   std::optional<Time> began_;  // plus the time without a donor, which says nothing of the link
   std::uint64_t received_ = 0;
+  bool asks_for_longer_period_ = false;
+  bool can_merge_ = false;  // as its first donor has said
 };
 
 }  // namespace moshpit

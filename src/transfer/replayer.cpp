@@ -60,8 +60,8 @@ Task<> Replayer::await_news() {
 }
 
 Task<> Replayer::poll(PeerId member) {
-  const ReplicaQuestion question = replay_.head_question();
   while (network_.connected(member)) {
+    const ReplicaQuestion question = replay_.head_question(network_.loop().now());
     const Bytes answer = co_await ask_member(network_, member, question);
     replay_.hear(member, decode_replica_head(answer), network_.loop().now());
     unheard_.erase(member);

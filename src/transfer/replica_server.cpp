@@ -1,5 +1,6 @@
 #include "transfer/replica_server.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -8,13 +9,17 @@ namespace {
 
 // A visitor that has asked nothing for so long has joined another group, or stopped.
 constexpr Duration visitor_is_kept = std::chrono::minutes(5);
+// A peer that catches up repeats its question many times a second.
+constexpr Duration request_stands = std::chrono::seconds(2);
 
 }  // namespace
 
-ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late)
+ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late,
+                             CanMerge can_merge)
     : network_(network),
       layout_(layout),
       was_late_(std::move(was_late)),
+      can_merge_(std::move(can_merge)),
       log_(layout),
       latest_(layout.plan().fragments) {
   network_.serve(Protocol::replica, *this);
@@ -31,7 +36,7 @@ std::vector<FollowerWork> ReplicaServer::step_ended(const StepReport& report,
   for (Provenance& one : latest_) {
     if (!one.tempo) one = provenance;  // until that fragment has had a step
   }
-  period_ = cadence_for(provenance.tempo.value().costs).period;
+  cadence_ = cadence_for(provenance.tempo.value().costs);
   latest_[fragment_at(layout_.plan(), report.step)] = provenance;
   const Time now = network_.loop().now();
   for (const auto& [visitor, asked] : std::map(visitors_)) {
@@ -49,8 +54,19 @@ std::vector<FollowerWork> ReplicaServer::step_ended(const StepReport& report,
 
 ReplicaHead ReplicaServer::head(std::optional<std::uint64_t> step) const {
   ReplicaHead own = log_.head(step, network_.loop().now());
-  own.period = seconds(period_);
+  own.period = seconds(cadence_.period);
+  own.local_step = seconds(cadence_.local_step);
   return own;
+}
+
+// Training would wait for a period of more than `overlap` steps.
+Duration ReplicaServer::period_asked_for() const {
+  Duration longest{0};
+  for (const auto& [peer, asked] : periods_asked_for_) {
+    if (network_.loop().now() < asked.second + request_stands)
+      longest = std::max(longest, asked.first);
+  }
+  return std::min(longest, cadence_.local_step * layout_.plan().overlap);
 }
 
 void ReplicaServer::hear(const PeerId& from, Bytes message) {
@@ -61,6 +77,7 @@ void ReplicaServer::hear(const PeerId& from, Bytes message) {
 
 void ReplicaServer::forget(PeerId peer) {
   visitors_.erase(peer);
+  periods_asked_for_.erase(peer);
   if (peer == follower_) dismiss_follower();
 }
 
@@ -77,10 +94,16 @@ Task<Bytes> ReplicaServer::answer(Contact from, Bytes question) {
 
 Bytes ReplicaServer::answer_anybody(const PeerId& peer, const ReplicaQuestion& question) {
   const Time now = network_.loop().now();
-  if (question.kind == ReplicaQuestion::Kind::head) return encode(head(question.step));
+  if (question.kind == ReplicaQuestion::Kind::head) {
+    if (question.period > 0) periods_asked_for_[peer] = {from_seconds(question.period), now};
+    ReplicaHead own = head(question.step);
+    own.can_merge = can_merge_(peer);
+    return encode(own);
+  }
   if (question.kind == ReplicaQuestion::Kind::fetch) {
     if (question.index >= layout_.pieces().size()) return {};
-    return encode(log_.update(layout_.pieces()[question.index], question.step));
+    const PieceUpdate update = log_.update(layout_.pieces()[question.index], question.step);
+    return question.results_only && !update.values.empty() ? Bytes() : encode(update);
   }
   if (question.kind != ReplicaQuestion::Kind::follow || (sponsorship_ && follower_ != peer))
     return {};

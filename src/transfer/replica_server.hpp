@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "net/network.hpp"
@@ -17,8 +18,10 @@ namespace moshpit {
 class ReplicaServer final : public Service {
  public:
   using WasLate = std::function<void(const PeerId& says, RoundTime)>;
+  using CanMerge = std::function<bool(const PeerId& with)>;
 
-  ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late);
+  ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late,
+                CanMerge can_merge);
   ReplicaServer(const ReplicaServer&) = delete;
   ReplicaServer& operator=(const ReplicaServer&) = delete;
   ~ReplicaServer() override;
@@ -30,6 +33,8 @@ class ReplicaServer final : public Service {
   void dismiss_follower() { sponsorship_.reset(); }
   // Returns the follower's work that has come since the last call.
   std::vector<FollowerWork> step_ended(const StepReport& report, const Provenance& provenance);
+  // The longest period that a peer has asked for, which is catching up over a site's slow link.
+  Duration period_asked_for() const;
   // Whether a linked peer has taken pieces here, and has not been in this peer's group since.
   bool has_visitors() const { return !visitors_.empty(); }
 
@@ -46,7 +51,9 @@ class ReplicaServer final : public Service {
   Network& network_;
   const ReplicaLayout& layout_;
   WasLate was_late_;
-  Duration period_{0};
+  CanMerge can_merge_;
+  Cadence cadence_;
+  std::map<PeerId, std::pair<Duration, Time>> periods_asked_for_;  // and when
   ResultLog log_;
   std::vector<Provenance> latest_;  // by fragment
   bool is_open_ = false;

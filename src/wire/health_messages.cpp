@@ -89,6 +89,10 @@ void shorten(wire::PeerHealth& message) {
     message.mutable_unreached()->RemoveLast();
   }
   if (message.ByteSizeLong() > health_size_limit) message.clear_waiting_for();
+  while (message.ByteSizeLong() > health_size_limit && message.path_peers_size() > 0) {
+    message.mutable_path_peers()->RemoveLast();
+    message.mutable_paths()->pop_back();
+  }
 }
 
 void write_cadence(const Cadence& cadence, wire::Cadence& message) {
@@ -144,6 +148,9 @@ Bytes encode(const PeerHealth& health) {
     for (const double one : health.time_use.seconds) message.add_time_use(static_cast<float>(one));
   }
   write_paths(health, message);
+  if (health.average_age) message.set_average_age(to_microseconds(*health.average_age));
+  message.set_merged_samples_per_second(static_cast<float>(health.merged_samples_per_second));
+  message.set_site(plain_text(health.site, peer_name_limit));
   shorten(message);
   return serialise(message);
 }
@@ -175,6 +182,10 @@ std::optional<PeerHealth> decode_health(ByteView bytes) {
   health.position = message.position();
   health.paths = read_paths(message);
   health.time_use = read_time_use(message);
+  if (message.has_average_age()) health.average_age = from_microseconds(message.average_age());
+  const float merged = message.merged_samples_per_second();
+  health.merged_samples_per_second = merged >= 0 && std::isfinite(merged) ? merged : 0;
+  health.site = plain_text(message.site(), peer_name_limit);
   return health;
 }
 

@@ -81,6 +81,25 @@ std::optional<Tempo> read_tempo(const wire::Tempo& message) {
   return tempo;
 }
 
+void write_company(const Provenance& provenance, wire::Provenance& message) {
+  const AnchorNews& anchors = provenance.anchors;
+  message.mutable_kept_anchors()->Add(anchors.kept.begin(), anchors.kept.end());
+  message.set_settled_until(anchors.settled_until);
+  message.set_spoilt_step(anchors.spoilt_step);
+  Bytes neighbors;
+  for (const std::uint16_t one : provenance.neighbors) append_little_endian(neighbors, one);
+  message.set_neighbors(std::string(as_text(neighbors)));
+}
+
+void read_company(const wire::Provenance& message, Provenance& provenance) {
+  provenance.anchors = {{message.kept_anchors().begin(), message.kept_anchors().end()},
+                        message.settled_until(),
+                        message.spoilt_step()};
+  for (ByteView rest = as_bytes(message.neighbors()); rest.size() >= 2; rest = rest.subspan(2)) {
+    provenance.neighbors.push_back(read_little_endian<std::uint16_t>(rest));
+  }
+}
+
 }  // namespace
 
 Bytes encode(const Provenance& provenance) {
@@ -107,6 +126,7 @@ Bytes encode(const Provenance& provenance) {
   message.set_saw_apart(provenance.saw_apart);
   message.set_is_check(provenance.is_check);
   if (provenance.tempo) write_tempo(*provenance.tempo, *message.mutable_tempo());
+  write_company(provenance, message);
   return serialise(message);
 }
 
@@ -137,6 +157,7 @@ std::optional<Provenance> decode_provenance(ByteView bytes) {
   provenance.saw_apart = message.saw_apart();
   provenance.is_check = message.is_check();
   provenance.tempo = read_tempo(message.tempo());
+  read_company(message, provenance);
   return provenance;
 }
 

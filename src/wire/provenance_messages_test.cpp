@@ -34,6 +34,20 @@ TEST(ProvenanceMessage, FitsIntoANoteAndIsPrintable) {
             std::string(optimizer_settings_limit, '?'));
 }
 
+TEST(ProvenanceMessage, TheLongestOfAutoModeFitsIntoANote) {
+  constexpr auto most = std::numeric_limits<std::uint64_t>::max();
+  Provenance provenance = full_provenance();
+  provenance.tempo = Tempo{.costs = {}, .position = most};
+  provenance.anchors = {std::vector(AnchorNews::most_kept, most), most, most - 1};
+  provenance.neighbors.assign(most_neighbors, 0x1234);
+  const Bytes sent = encode(provenance);
+  EXPECT_LE(sent.size() + 40, member_note_limit) << "with room for the numbers that are 0 here";
+  const Provenance received = decode_provenance(sent).value();
+  EXPECT_EQ(received.neighbors, provenance.neighbors);
+  EXPECT_EQ(received.anchors.kept, provenance.anchors.kept);
+  EXPECT_EQ(received.anchors.spoilt_step, most - 1);
+}
+
 TEST(ProvenanceMessage, NumbersThatCannotBeAreRefused) {
   for (const double wrong : {-1.0, std::numeric_limits<double>::quiet_NaN()}) {
     Provenance provenance = full_provenance();

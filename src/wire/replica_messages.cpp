@@ -47,6 +47,8 @@ Bytes encode(const ReplicaQuestion& question) {
   message.set_norm(question.update.norm);
   message.set_scale(question.update.scale);
   message.set_samples(question.samples);
+  message.set_period(question.period);
+  message.set_results_only(question.results_only);
   return serialise(message);
 }
 
@@ -55,7 +57,8 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
   wire::ReplicaQuestion message;
   if (!parse(message, bytes) || message.kind() > static_cast<std::uint32_t>(Kind::swap) ||
       message.step() > step_limit || !is_quantity(message.norm()) ||
-      !is_quantity(message.scale()) || !is_quantity(message.samples())) {
+      !is_quantity(message.scale()) || !is_quantity(message.samples()) ||
+      !is_quantity(message.period())) {
     return std::nullopt;
   }
   auto changes = read_changes(message);
@@ -66,7 +69,9 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
                          {message.fingerprints().begin(), message.fingerprints().end()},
                          *std::move(changes),
                          {message.norm(), message.scale()},
-                         message.samples()};
+                         message.samples(),
+                         std::min(message.period(), longest_period),
+                         message.results_only()};
 }
 
 Bytes encode(const ReplicaHead& head) {
@@ -79,6 +84,8 @@ Bytes encode(const ReplicaHead& head) {
   message.mutable_fingerprints()->Add(head.fingerprints.begin(), head.fingerprints.end());
   if (head.provenance) message.set_provenance(std::string(as_text(encode(*head.provenance))));
   message.set_period(head.period);
+  message.set_local_step(head.local_step);
+  message.set_can_merge(head.can_merge);
   message.set_verdict(static_cast<std::uint32_t>(head.verdict));
   return serialise(message);
 }
@@ -87,7 +94,7 @@ std::optional<ReplicaHead> decode_replica_head(ByteView bytes) {
   wire::ReplicaHead message;
   if (!parse(message, bytes) || message.work().empty() || message.step() > step_limit ||
       !std::ranges::all_of(message.work(), is_quantity) || !is_quantity(message.logged_rate()) ||
-      !is_quantity(message.period()) ||
+      !is_quantity(message.period()) || !is_quantity(message.local_step()) ||
       message.verdict() > static_cast<std::uint32_t>(WorkVerdict::too_old)) {
     return std::nullopt;
   }
@@ -99,7 +106,9 @@ std::optional<ReplicaHead> decode_replica_head(ByteView bytes) {
                      {message.fingerprints().begin(), message.fingerprints().end()},
                      decode_provenance(as_bytes(message.provenance())),
                      static_cast<WorkVerdict>(message.verdict()),
-                     std::min(message.period(), longest_period)};
+                     std::min(message.period(), longest_period),
+                     message.local_step(),
+                     message.can_merge()};
 }
 
 Bytes encode(const PieceUpdate& update) {

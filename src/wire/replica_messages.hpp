@@ -40,6 +40,8 @@ struct ReplicaQuestion {
   std::vector<EncodedChunk> changes{};
   Magnitude update{};
   double samples = 0;
+  double period = 0;          // for `head`: the members are to keep this one at least, in seconds
+  bool results_only = false;  // for `fetch`: the member is to refuse instead of sending values
 };
 
 enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };
@@ -53,7 +55,9 @@ struct ReplicaHead {
   Fingerprints fingerprints{};
   std::optional<Provenance> provenance{};  // for `submit`: of the fragment's latest step
   WorkVerdict verdict = WorkVerdict::counts;
-  double period = 0;  // the members', in seconds
+  double period = 0;       // the members', in seconds
+  double local_step = 0;   // of the fastest member, likewise
+  bool can_merge = false;  // the member keeps anchors that the asker had
 };
 
 // Brings a piece to `step`: `values` replace it, if there are any, and the changes are added.

@@ -26,6 +26,7 @@ static_assert(std::endian::native == std::endian::little, "fp32 goes onto the wi
 // Behind the raw answers: a number and a mark that says which of them it is.
 constexpr std::uint32_t manifest_mark = 0x4e414d53;  // "SMAN"
 constexpr std::uint32_t piece_mark = 0x43504953;     // "SIPC"
+constexpr std::uint32_t referral_mark = 0x46455253;  // "SREF"
 constexpr std::size_t trailer_size = 8;
 
 void append_trailer(Bytes& out, std::uint32_t number, std::uint32_t mark) {
@@ -94,6 +95,7 @@ Bytes encode(const TrainQuestion& question) {
   } else if (const auto* piece = std::get_if<PieceQuestion>(&question)) {
     message.mutable_piece()->set_state(to_wire(piece->state));
     message.mutable_piece()->set_piece(piece->piece);
+    message.mutable_piece()->set_insists(piece->insists);
   } else if (const auto* offers = std::get_if<OffersQuestion>(&question)) {
     message.mutable_offers();
     if (offers->taken) message.mutable_offers()->set_taken(to_wire(*offers->taken));
@@ -113,7 +115,7 @@ std::optional<TrainQuestion> decode_train_question(ByteView bytes) {
   const auto state = digest_from_wire(whole ? message.manifest().state() : message.piece().state());
   if (!state) return std::nullopt;
   if (whole) return TrainQuestion(ManifestQuestion{*state, message.manifest().first()});
-  return TrainQuestion(PieceQuestion{*state, message.piece().piece()});
+  return TrainQuestion(PieceQuestion{*state, message.piece().piece(), message.piece().insists()});
 }
 
 Bytes encode(const PlanAnswer& answer) {
@@ -262,6 +264,23 @@ Bytes encode_piece(std::uint32_t piece, ByteView values) {
   append(out, values);
   append_trailer(out, piece, piece_mark);
   return out;
+}
+
+Bytes encode(const Referral& referral) {
+  wire::Contact message;
+  to_wire(referral.peer, message);
+  Bytes out = serialise(message);
+  append_trailer(out, 0, referral_mark);
+  return out;
+}
+
+std::optional<Referral> decode_referral(ByteView bytes) {
+  wire::Contact message;
+  if (!number_behind(bytes, referral_mark) ||
+      !parse(message, bytes.first(bytes.size() - trailer_size)))
+    return std::nullopt;
+  auto peer = contact_from_wire(message);
+  return peer ? std::optional(Referral{*std::move(peer)}) : std::nullopt;
 }
 
 std::optional<StatePiece> decode_state_piece(Bytes bytes) {

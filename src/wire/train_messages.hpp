@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/address.hpp"
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
 #include "moshpit/peer.hpp"
@@ -39,6 +40,11 @@ struct ManifestQuestion {
 struct PieceQuestion {
   Digest state{};
   std::uint32_t piece = 0;
+  bool insists = false;  // the asker takes no Referral
+};
+// In place of a piece: a late peer that has asked for it before, and passes it on.
+struct Referral {
+  Contact peer;
 };
 
 using TrainQuestion = std::variant<PlanQuestion, OffersQuestion, ManifestQuestion, PieceQuestion>;
@@ -94,6 +100,7 @@ Bytes encode(const StateOffer& offer);
 Bytes encode(const StateOffers& offers);
 Bytes encode(const StateManifest& manifest);
 Bytes encode_piece(std::uint32_t piece, ByteView values);
+Bytes encode(const Referral& referral);
 Bytes encode(const Progress& progress);
 
 std::optional<TrainQuestion> decode_train_question(ByteView bytes);
@@ -102,6 +109,7 @@ std::optional<StateOffer> decode_state_offer(ByteView bytes);
 std::optional<StateOffers> decode_state_offers(ByteView bytes);
 std::optional<StateManifest> decode_state_manifest(ByteView bytes);
 std::optional<StatePiece> decode_state_piece(Bytes bytes);
+std::optional<Referral> decode_referral(ByteView bytes);
 std::optional<Progress> decode_progress(ByteView bytes);
 
 }  // namespace moshpit

@@ -1,0 +1,218 @@
+// Sites that share a slow link, and sides that were apart, in simulated runs of auto mode.
+#include <gtest/gtest.h>
+#include <memory>
+#include <numeric>
+
+#include "sim/training/auto_fleet.hpp"
+#include "wire/chunk.hpp"
+#include "wire/replica_messages.hpp"
+#include "wire/train_messages.hpp"
+
+namespace moshpit::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Its gradient is noise, plus a constant in the block of its machine. So the mean of that block
+// counts the steps of that machine which a model holds.
+class TallyModel final : public FleetModel {
+ public:
+  static constexpr std::size_t size = 1U << 16U;
+
+  TallyModel(std::size_t machine, Random random) : machine_(machine), random_(random) {}
+
+  TrainedModel trained() override {
+    return {parameters_, gradients_, {}, {}, [this] {
+              for (std::size_t i = 0; i < size; ++i) parameters_[i] -= gradients_[i];
+            }};
+  }
+  void compute_gradients() override {
+    for (std::size_t i = 0; i < size; i += 64) {
+      const std::uint64_t signs = random_.next();
+      for (std::size_t bit = 0; bit < 64; ++bit)
+        gradients_[i + bit] = static_cast<float>(signs >> bit & 1U) - 0.5F;
+    }
+    for (std::size_t i = 0; i < block; ++i) gradients_[machine_ * block + i] -= 1;
+  }
+  const std::vector<float>& parameters() const override { return parameters_; }
+  double validation_loss(const std::vector<float>& /*weights*/) const override { return 0; }
+
+  static double steps_in(const std::vector<float>& weights, std::size_t machine) {
+    const auto own = std::span(weights).subspan(machine * block, block);
+    return std::accumulate(own.begin(), own.end(), 0.0) / block;
+  }
+
+ private:
+  static constexpr std::size_t block = 512;
+
+  std::size_t machine_;
+  Random random_;
+  std::vector<float> parameters_ = std::vector<float>(size);
+  std::vector<float> gradients_ = std::vector<float>(size);
+};
+
+class SitesTest : public ::testing::Test {
+ protected:
+  // By default, a site's link carries a packed vector in about one local step.
+  void start(const std::vector<std::uint32_t>& of_peers, double link = 4e6) {
+    sites = of_peers;
+    FleetOptions options{.speeds = std::vector(sites.size(), 1.0), .steps = 2000, .sites = sites};
+    options.network = {.latency_min = 100us, .latency_max = 300us, .bulk_weight = 50};
+    options.gateway = {.bytes_per_second_up = link, .bytes_per_second_down = link};
+    options.gateway.delay = 10ms;
+    options.gateway.queue = 50ms;
+    options.model = [machine = std::size_t{0}](Random random) mutable {
+      return std::make_unique<TallyModel>(machine++, random);
+    };
+    options.on_step = [this](std::size_t peer, const StepReport& report) {
+      if (peer != 0 || report.rounds.empty()) return;
+      group = report.rounds[0].view.count();
+      steps_of_all += group == sites.size() ? 1 : 0;
+      lost += report.rounds[0].lost.size();
+    };
+    fleet = std::make_unique<AutoFleet>(options);
+    fleet->run_for(8s);
+    fleet->world().on_delivery(
+        [this](Time, const Host& from, const Host& to, ByteView frame) { count(from, to, frame); });
+  }
+
+  void count(const Host& from, const Host& to, ByteView frame) {
+    const auto chunk = decode_chunk(frame);
+    if (chunk && site_of(from) == 0 && site_of(to) != 0) values_out += chunk->header.elements;
+    if (chunk && chunk->header.codec == Codec::fp32) fp32_values += chunk->header.elements;
+    const auto update =
+        frame.size() > envelope_size ? decode_piece_update(payload_of(frame)) : std::nullopt;
+    if (update) fp32_values += update->values.size() / sizeof(float);
+  }
+
+  std::uint32_t site_of(const Host& host) const {
+    std::size_t peer = 0;
+    while (&fleet->world().host(peer) != &host) ++peer;
+    return sites[peer];
+  }
+
+  // How often each value leaves the first site in a period.
+  double crossings() {
+    values_out = steps_of_all = 0;
+    fleet->run_for(10s);
+    return 4.0 * static_cast<double>(values_out) / TallyModel::size /
+           static_cast<double>(steps_of_all);
+  }
+
+  void cut_off_from(std::size_t border, Duration lasts) {
+    std::vector<Host*> below;
+    std::vector<Host*> others;
+    for (std::size_t i = 0; i < sites.size(); ++i)
+      (i < border ? below : others).push_back(&fleet->world().host(i));
+    fleet->world().split(below, others);
+    fleet->run_for(lasts);
+    fleet->world().heal();
+  }
+
+  // Of the last machine's work since then, over that of the first.
+  double share_of_last(const std::vector<float>& before) const {
+    const auto gained = [&](std::size_t machine) {
+      return TallyModel::steps_in(weights(), machine) - TallyModel::steps_in(before, machine);
+    };
+    return gained(sites.size() - 1) / gained(0);
+  }
+
+  std::vector<float> weights() const { return fleet->peer(0).state(); }
+
+  std::vector<std::string> warnings_of(std::size_t peer) const {
+    return Warnings(fleet->peer(peer).auto_training().mishaps().warnings).take();
+  }
+
+  std::vector<std::uint32_t> sites;
+  std::unique_ptr<AutoFleet> fleet;
+  std::size_t group = 0;
+  std::size_t steps_of_all = 0;
+  std::size_t lost = 0;
+  std::size_t values_out = 0;
+  std::size_t fp32_values = 0;
+};
+
+TEST_F(SitesTest, AValueCrossesTheLinkOnceAndBothSitesCountAlike) {
+  start({0, 0, 0, 0, 1, 1, 1, 1});
+  const std::vector<float> before = weights();
+  EXPECT_NEAR(crossings(), 1, 0.1);
+  EXPECT_NEAR(share_of_last(before), 1, 0.2);
+  EXPECT_EQ(lost, 0U);
+}
+
+TEST_F(SitesTest, SitesMayDifferInSizeAndLoseAnyMachine) {
+  start({0, 0, 0, 0, 0, 1, 1, 1});
+  EXPECT_NEAR(crossings(), 1, 0.1);
+  for (const std::size_t peer : {5, 1}) {
+    fleet->replace(peer);
+    fleet->run_for(15s);
+  }
+  EXPECT_EQ(group, 8U);
+  EXPECT_NEAR(crossings(), 1, 0.1);
+}
+
+TEST_F(SitesTest, ASiteThatJoinsLaterBecomesAMember) {
+  start({0, 0, 1, 1}, 1.5e6);
+  for (const std::size_t peer : {2, 3}) fleet->world().host(peer).crash();
+  fleet->run_for(5s);
+  for (const std::size_t peer : {2, 3}) fleet->replace(peer, 0);
+  fleet->run_for(45s);
+  EXPECT_EQ(group, 4U);
+  const std::vector<float> before = weights();
+  fleet->run_for(15s);
+  EXPECT_NEAR(share_of_last(before), 1, 0.2);
+}
+
+TEST_F(SitesTest, NewcomersPassTheModelOnAndDownloadItOnce) {
+  start({0, 1, 2, 3, 4, 5, 6, 7});
+  for (std::size_t peer = 1; peer < 8; ++peer) fleet->world().host(peer).crash();
+  fleet->run_for(25s);
+  std::size_t from_the_first = 0;
+  fleet->world().on_delivery([&](Time, const Host& from, const Host& to, ByteView frame) {
+    count(from, to, frame);
+    const auto piece = frame.size() > envelope_size
+                           ? decode_state_piece(to_bytes(payload_of(frame)))
+                           : std::nullopt;
+    if (piece && site_of(from) == 0) from_the_first += piece->values.size() / sizeof(float);
+  });
+  for (std::size_t peer = 1; peer < 8; ++peer) {
+    fleet->replace(peer, 0);
+    fleet->run_for(20ms);
+  }
+  fleet->run_for(20s);
+  EXPECT_EQ(group, 8U);
+  EXPECT_GE(from_the_first, TallyModel::size);
+  EXPECT_LT(from_the_first, 3 * TallyModel::size);
+  EXPECT_EQ(fp32_values, 0U) << "beside the downloads";
+}
+
+class SidesThatWereApart : public SitesTest,
+                           public ::testing::WithParamInterface<std::vector<std::uint32_t>> {};
+
+TEST_P(SidesThatWereApart, KeepTheirWorkAndSendNoModel) {
+  start(GetParam(), 4e7);
+  const std::vector<float> before = weights();
+  cut_off_from(static_cast<std::size_t>(std::ranges::count(sites, 0)), 20s);
+  fleet->run_for(8s);
+  EXPECT_EQ(group, sites.size());
+  EXPECT_EQ(fp32_values, 0U);
+  EXPECT_GT(share_of_last(before), 0.7);
+  EXPECT_LT(share_of_last(before), 1.4);
+}
+
+INSTANTIATE_TEST_SUITE_P(Sides, SidesThatWereApart,
+                         ::testing::Values(std::vector<std::uint32_t>{0, 1},
+                                           std::vector<std::uint32_t>{0, 0, 1, 1},
+                                           std::vector<std::uint32_t>{0, 0, 0, 1}));
+
+TEST_F(SitesTest, SidesThatWereApartForTooLongSayWhoseWorkWasDropped) {
+  start({0, 0, 1}, 4e7);
+  cut_off_from(2, 50s);
+  fleet->run_for(25s);
+  EXPECT_EQ(group, 3U);
+  ASSERT_EQ(warnings_of(2).size(), 1U);
+  EXPECT_NE(warnings_of(2)[0].find("this side's work since then was dropped"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace moshpit::sim

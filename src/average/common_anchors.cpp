@@ -1,0 +1,206 @@
+#include "average/common_anchors.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/hash.hpp"
+
+namespace moshpit {
+namespace {
+
+// Optimizer steps. Models that part early in training soon have a ridge of high loss between them,
+// so sides may be apart for as long as they had been together, within these bounds.
+constexpr std::uint64_t always_merged = 200;
+constexpr std::uint64_t never_merged = 2000;
+// A link takes up to this long to show that it has fallen silent.
+constexpr Duration absence_allowed = std::chrono::seconds(15);
+constexpr std::uint64_t periods_allowed = 2;
+// Nothing sends a merge's rounding error later, so a long difference gets more bits. Sending then
+// takes at most half of the time apart.
+constexpr std::uint64_t most_periods_in_int4 = 16;
+// A side that has done nothing still has a weight, in case all are like that.
+constexpr double least_work = 1e-6;
+constexpr std::size_t most_given_up = 256;
+
+bool has_anchor(const Provenance& member, std::uint64_t fingerprint) {
+  return member.has_state && member.tempo &&
+         (fingerprint_of(member) == fingerprint ||
+          std::ranges::count(member.anchors.kept, fingerprint) > 0);
+}
+
+}  // namespace
+
+std::uint64_t fingerprint_of(const Provenance& member) {
+  return member.sketch ? checksum(std::as_bytes(std::span(*member.sketch))) : 0;
+}
+
+AnchorNews CommonAnchors::step_begins(std::uint64_t step, std::uint32_t fragment) {
+  AnchorNews news{.settled_until = under_way_.empty() ? latest_step_ : *under_way_.begin() - 1,
+                  .spoilt_step = spoilt_step_};
+  for (const StepAnchor& anchor : kept(fragment)) news.kept.push_back(anchor.fingerprint);
+  under_way_.insert(step);
+  latest_step_ = step;
+  return news;
+}
+
+std::vector<StepAnchor> CommonAnchors::kept(std::uint32_t fragment) const {
+  std::vector<StepAnchor> anchors;
+  for (const Kept& one : parts_[fragment].kept) anchors.insert(anchors.begin(), one.anchor);
+  return anchors;
+}
+
+void CommonAnchors::step_ended(std::uint32_t fragment, StepAnchor anchor,
+                               std::span<const Attendee> others, bool is_spoilt) {
+  under_way_.erase(anchor.step);
+  if (is_spoilt) spoilt_step_ = std::max(spoilt_step_, anchor.step);
+  const std::uint64_t position = anchor.position;
+  for (auto& [peer, holder] : holders_) ++holder.missed;
+  for (const Attendee& one : others) hear(one);
+  keep(parts_[fragment], std::move(anchor), others);
+  give_up_old(position);
+  drop_unneeded();
+}
+
+// A peer that has ended a step with everybody in its view has that step's result (R2).
+void CommonAnchors::hear(const Attendee& attendee) {
+  holders_[attendee.id] = {.is_relayed = attendee.is_relayed};
+  for (Part& part : parts_) {
+    for (Kept& one : part.kept) {
+      const std::uint64_t step = one.anchor.step;
+      const bool has_ended_well =
+          attendee.news.settled_until >= step && attendee.news.spoilt_step < step;
+      if (has_ended_well && one.moved_on.contains(attendee.id)) one.holders.erase(attendee.id);
+    }
+  }
+}
+
+void CommonAnchors::keep(Part& part, StepAnchor anchor, std::span<const Attendee> others) {
+  Kept newest{
+      std::move(anchor), std::exchange(part.holders, {}), {}, std::exchange(part.is_lent, false)};
+  for (const Attendee& one : others) {
+    if (one.has_same_result) part.holders.insert(one.id);
+    if (!one.had_same_anchor) continue;
+    newest.holders.insert(one.id);
+    if (one.has_same_result) newest.moved_on.insert(one.id);
+    for (Kept& older : part.kept) older.holders.erase(one.id);
+  }
+  part.kept.push_back(std::move(newest));
+}
+
+void CommonAnchors::give_up_old(std::uint64_t position) {
+  for (Part& part : parts_) {
+    for (Kept& one : part.kept) {
+      const std::uint64_t parted = one.anchor.position;
+      if (position <= parted + std::clamp(parted, always_merged, never_merged)) continue;
+      for (const PeerId& peer : std::exchange(one.holders, {})) {
+        if (holders_[peer].is_cut_off && given_up_.size() < most_given_up)
+          given_up_.emplace(peer, parted);
+      }
+    }
+  }
+}
+
+void CommonAnchors::lend_to(const PeerId& peer) {
+  holders_[peer] = {};
+  for (Part& part : parts_) {
+    part.holders.insert(peer);
+    part.is_lent = true;
+  }
+}
+
+void CommonAnchors::add_downloading(const PeerId& peer) {
+  holders_[peer] = {};
+  for (Part& part : parts_) {
+    if (part.is_lent) part.holders.insert(peer);
+    for (Kept& one : part.kept) {
+      if (one.is_lent) one.holders.insert(peer);
+    }
+  }
+}
+
+void CommonAnchors::replace(const Values& anchor, const Values& copy) {
+  for (Part& part : parts_) {
+    for (Kept& one : part.kept) {
+      if (one.anchor.values.data() == anchor.data()) one.anchor.values = copy;
+    }
+  }
+}
+
+void CommonAnchors::look_for_absent(const Links& links, Time now) {
+  for (const PeerId& peer : links.downloading) add_downloading(peer);
+  for (auto& [peer, holder] : holders_) {
+    const bool seems_cut_off =
+        holder.is_relayed || links.has_no_line || links.silent.contains(peer);
+    holder.is_linked = links.linked.contains(peer);
+    holder.is_cut_off = !holder.is_linked && (holder.is_cut_off || seems_cut_off);
+    if (holder.is_cut_off) holder.missed = 0;
+    if (holder.missed <= 1) holder.missing_since = now;
+    const bool is_overdue = holder.missed > periods_allowed * parts_.size() &&
+                            now - holder.missing_since > absence_allowed;
+    if (is_overdue) forget(peer);
+  }
+  drop_unneeded();
+}
+
+void CommonAnchors::forget(const PeerId& peer) {
+  for (Part& part : parts_) {
+    part.holders.erase(peer);
+    for (Kept& one : part.kept) one.holders.erase(peer);
+  }
+}
+
+// Where there are too many, those go first whose holders have closed their links.
+void CommonAnchors::drop_unneeded() {
+  const auto may_return = [this](const PeerId& peer) {
+    return holders_[peer].is_linked || holders_[peer].is_cut_off;
+  };
+  const auto is_awaited = [&](const Kept& one) {
+    return std::ranges::any_of(one.holders, may_return);
+  };
+  for (Part& part : parts_) {
+    std::erase_if(part.kept, [](const Kept& one) { return one.holders.empty(); });
+    if (part.kept.size() <= AnchorNews::most_kept) continue;
+    const auto needless = std::ranges::find_if_not(part.kept, is_awaited);
+    part.kept.erase(needless == part.kept.end() ? part.kept.begin() : needless);
+  }
+  std::erase_if(holders_, [this](const auto& one) { return !keeps_any_for(one.first); });
+}
+
+void CommonAnchors::clear() {
+  for (Part& part : parts_) part = {};
+  holders_.clear();
+}
+
+bool CommonAnchors::keeps_any_for(const PeerId& peer) const {
+  const auto is_held = [&](const Kept& one) { return one.holders.contains(peer); };
+  return std::ranges::any_of(parts_, [&](const Part& part) {
+    return part.holders.contains(peer) || std::ranges::any_of(part.kept, is_held);
+  });
+}
+
+std::map<PeerId, std::uint64_t> CommonAnchors::take_given_up(std::span<const PeerId> peers) {
+  std::map<PeerId, std::uint64_t> taken;
+  for (const PeerId& peer : peers) taken.insert(given_up_.extract(peer));
+  return taken;
+}
+
+// A side weighs as much as it has trained since. Its members share that weight.
+std::optional<MergeTerms> merge_terms(std::span<const Provenance> members,
+                                      std::span<const StepAnchor> own, std::uint32_t fragments) {
+  std::vector<std::uint64_t> candidates = members.front().anchors.kept;
+  candidates.insert(candidates.begin(), fingerprint_of(members.front()));
+  const auto common = std::ranges::find_if(candidates, [&](std::uint64_t fingerprint) {
+    return std::ranges::all_of(members, [&](auto& one) { return has_anchor(one, fingerprint); });
+  });
+  if (common == candidates.end()) return std::nullopt;
+  const auto base = std::ranges::find(own, *common, &StepAnchor::fingerprint);
+  if (base == own.end()) return std::nullopt;
+  const StepAnchor& present = own.front();
+  const auto side = std::ranges::count(members, present.fingerprint, fingerprint_of);
+  const double work = std::max(present.work - base->work, least_work);
+  const bool is_long = present.step > base->step + most_periods_in_int4 * fragments;
+  return MergeTerms{*base, work / static_cast<double>(side), is_long ? Codec::int8 : Codec::int4};
+}
+
+}  // namespace moshpit

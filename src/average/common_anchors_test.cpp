@@ -1,0 +1,88 @@
+#include "average/common_anchors.hpp"
+
+#include <chrono>
+#include <gtest/gtest.h>
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+// One fragment. The anchor with which step s begins has the fingerprint s.
+class CommonAnchorsTest : public ::testing::Test {
+ protected:
+  void step_with(std::vector<CommonAnchors::Attendee> others) {
+    anchors.step_begins(++step, 0);
+    anchors.step_ended(0, {{}, step, 0, step, step}, others, false);
+    anchors.look_for_absent(links, Time{} + 1s * step);
+  }
+  void steps_alone(int count) {
+    for (int i = 0; i < count; ++i) step_with({});
+  }
+  void healthy_step() { step_with({{other, true, true, {.settled_until = step}}}); }
+  std::vector<std::uint64_t> kept() {
+    std::vector<std::uint64_t> fingerprints;
+    for (const StepAnchor& one : anchors.kept(0)) fingerprints.push_back(one.fingerprint);
+    return fingerprints;
+  }
+
+  using Fingerprints = std::vector<std::uint64_t>;
+  CommonAnchors anchors{1};
+  CommonAnchors::Links links;
+  PeerId other;
+  std::uint64_t step = 0;
+};
+
+TEST_F(CommonAnchorsTest, AHealthyGroupKeepsOnlyTheLatest) {
+  for (int i = 0; i < 5; ++i) healthy_step();
+  EXPECT_EQ(kept(), Fingerprints{5});
+}
+
+TEST_F(CommonAnchorsTest, APeerThatIsCutOffMayHaveEndedItsLastStepOrNot) {
+  healthy_step();
+  links.silent = {other};
+  step_with({});
+  links.silent = {};
+  steps_alone(150);
+  EXPECT_EQ(kept(), (Fingerprints{2, 1}));
+  EXPECT_TRUE(anchors.take_given_up({&other, 1}).empty());
+  steps_alone(60);
+  EXPECT_EQ(kept(), Fingerprints{});
+  EXPECT_EQ(anchors.take_given_up({&other, 1}).at(other), 1U);
+}
+
+TEST_F(CommonAnchorsTest, AStepThatWentWrongElsewhereKeepsItsAnchor) {
+  healthy_step();
+  step_with({{other, false, false, {.settled_until = 1, .spoilt_step = 1}}});
+  EXPECT_EQ(kept(), (Fingerprints{2, 1}));
+}
+
+TEST_F(CommonAnchorsTest, AKilledPeerIsSoonForgotten) {
+  healthy_step();
+  steps_alone(20);
+  EXPECT_EQ(kept(), Fingerprints{});
+  EXPECT_FALSE(anchors.keeps_any());
+}
+
+TEST(MergeTerms, ASideWeighsItsWorkSinceTheNewestCommonAnchor) {
+  std::vector<Provenance> members(3);
+  for (Provenance& one : members) {
+    one.sketch = Sketch{1};
+    one.tempo = Tempo();
+    one.anchors.kept = {30, 20, 10};
+  }
+  members[2].sketch = Sketch{2};
+  members[2].anchors.kept = {20, 10};
+  const std::vector<StepAnchor> own{{{}, fingerprint_of(members[0]), 900, 9},
+                                    {{}, 30, 300, 3},
+                                    {{}, 20, 200, 2},
+                                    {{}, 10, 100, 1}};
+  const MergeTerms terms = merge_terms(members, own, 1).value();
+  EXPECT_EQ(terms.base.fingerprint, 20U);
+  EXPECT_EQ(terms.weight, 350);
+  members[2].anchors.kept = {5};
+  EXPECT_FALSE(merge_terms(members, own, 1));
+}
+
+}  // namespace
+}  // namespace moshpit

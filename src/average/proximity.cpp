@@ -1,0 +1,122 @@
+#include "average/proximity.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <numeric>
+
+namespace moshpit {
+namespace {
+
+// Within a building or a data center, a small answer takes less.
+constexpr Duration quick_answer = std::chrono::milliseconds(5);
+// Differences below this are those of schedulers.
+constexpr Duration least_distance = std::chrono::microseconds(500);
+constexpr int times_of_a_gap = 4;
+// Before a distance is believed.
+constexpr int least_tries = 4;
+// The pause between two probes of a peer triples, so that the first second has the needed tries.
+constexpr double first_pause = 0.05;  // seconds
+constexpr double longest_pause = 600;
+// An outage does not make a peer a stranger.
+constexpr Duration remembered_for = std::chrono::minutes(10);
+
+Duration pause_after(int tries) {
+  return from_seconds(std::min(first_pause * std::pow(3, tries - 1), longest_pause));
+}
+
+std::uint16_t short_name_of(const PeerId& peer) {
+  return read_little_endian<std::uint16_t>(peer.bytes);
+}
+
+}  // namespace
+
+void Proximity::see(std::span<const PeerId> linked, Time now) {
+  seen_at_ = now;
+  for (const PeerId& peer : linked) peers_[peer].linked_at = now;
+  std::erase_if(peers_,
+                [&](const auto& one) { return now - one.second.linked_at > remembered_for; });
+}
+
+std::optional<Proximity::Probe> Proximity::next(Time now) const {
+  std::optional<Probe> probe;
+  for (const auto& [peer, one] : peers_) {
+    if (!is_linked(one) || one.due > now) continue;
+    now = one.due;
+    probe = {peer, one.stage};
+  }
+  return probe;
+}
+
+void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, Time now) {
+  Distance& one = peers_[probe.peer];
+  one.name = name;
+  if (took <= quick_answer && one.stage + 1 < probe_sizes.size()) {
+    one = {.stage = one.stage + 1, .name = name, .due = one.due, .linked_at = one.linked_at};
+    return;
+  }
+  one.least = std::min(one.least, took);
+  one.due = now + pause_after(++one.tries);
+}
+
+void Proximity::failed(const Probe& probe, Time now) {
+  Distance& one = peers_[probe.peer];
+  one.due = now + pause_after(std::max(one.tries, least_tries));
+}
+
+// The distance of a peer that has not come to the largest probe is only a lower bound.
+std::optional<Duration> Proximity::radius() const {
+  std::vector<Distance> known;
+  for (const auto& [peer, one] : peers_) {
+    if (is_linked(one) && one.tries >= least_tries) known.push_back(one);
+  }
+  std::ranges::stable_sort(known, {}, &Distance::least);
+  for (std::size_t i = 0; i + 1 < known.size() && known[i].stage + 1 == probe_sizes.size(); ++i) {
+    const Duration radius = std::max(known[i].least, least_distance);
+    if (known[i + 1].least >= times_of_a_gap * radius) return radius;
+  }
+  return std::nullopt;
+}
+
+std::vector<PeerId> Proximity::neighbors() const {
+  const std::optional<Duration> limit = radius();
+  std::vector<PeerId> near;
+  for (const auto& [peer, one] : peers_) {
+    const bool is_close = limit && one.tries >= least_tries && one.least <= *limit;
+    const bool are_named = name_ != 0 && one.name != 0;
+    if (is_linked(one) && (are_named ? one.name == name_ : is_close)) near.push_back(peer);
+  }
+  return near;
+}
+
+double Proximity::share_of_site() const {
+  const std::size_t near = neighbors().size();
+  const auto all = std::ranges::count_if(peers_, [&](auto& one) { return is_linked(one.second); });
+  return near == 0 ? 0 : static_cast<double>(near + 1) / static_cast<double>(all + 1);
+}
+
+Neighbors short_names_of(std::span<const PeerId> peers) {
+  Neighbors names(std::min(peers.size(), most_neighbors));
+  std::ranges::transform(peers.first(names.size()), names.begin(), short_name_of);
+  return names;
+}
+
+Sites sites_of(std::span<const PeerId> members, std::span<const Neighbors> neighbors) {
+  const auto names = [&](std::size_t one, std::size_t other) {
+    return std::ranges::count(neighbors[one], short_name_of(members[other])) > 0;
+  };
+  Sites sites(members.size());
+  std::iota(sites.begin(), sites.end(), std::uint16_t{0});
+  std::size_t count = sites.size();
+  for (std::size_t one = 0; one < sites.size(); ++one) {
+    for (std::size_t other = 0; other < one; ++other) {
+      if (sites[one] == sites[other] || !names(one, other) || !names(other, one)) continue;
+      const auto [first, second] = std::minmax({sites[one], sites[other]});
+      std::ranges::replace(sites, second, first);
+      --count;
+    }
+  }
+  return count == 1 || count == sites.size() ? Sites() : sites;
+}
+
+}  // namespace moshpit

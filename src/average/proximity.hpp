@@ -1,0 +1,72 @@
+// Proximity: which peers are in this peer's site, from the time that their answers take. Pure.
+//
+// A peer's distance is the least time in which it has answered a probe. A busy machine or a queue
+// can only add to that time, so the least of several tries is near the truth. The site ends at the
+// first gap among the sorted distances. Without a gap, no link is worth sparing.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/provenance.hpp"
+#include "moshpit/ids.hpp"
+#include "moshpit/report.hpp"
+#include "moshpit/time.hpp"
+
+namespace moshpit {
+
+class Proximity {
+ public:
+  // Bytes of an answer. A peer gets the next size only if it was quick with the previous one, so
+  // slow links carry little.
+  static constexpr std::array<std::size_t, 3> probe_sizes{0, 8U << 10U, 64U << 10U};
+
+  struct Probe {
+    PeerId peer;
+    std::size_t stage = 0;  // an index of probe_sizes
+  };
+
+  // `name`: a hash of the site that the user has named, or 0.
+  explicit Proximity(std::uint32_t name = 0) : name_(name) {}
+
+  // The trainers that are connected now.
+  void see(std::span<const PeerId> linked, Time now);
+  // The probe that has been due for longest.
+  std::optional<Probe> next(Time now) const;
+  void answered(const Probe& probe, std::uint32_t name, Duration took, Time now);
+  void failed(const Probe& probe, Time now);
+
+  std::vector<PeerId> neighbors() const;
+  // Of the connected trainers and this one. 0 if it has no neighbor.
+  double share_of_site() const;
+
+ private:
+  struct Distance {
+    std::size_t stage = 0;
+    Duration least = Duration::max();  // at that stage
+    int tries = 0;                     // likewise
+    std::uint32_t name = 0;
+    Time due{};
+    Time linked_at{};
+  };
+
+  bool is_linked(const Distance& one) const { return one.linked_at == seen_at_; }
+  std::optional<Duration> radius() const;
+
+  std::uint32_t name_;
+  std::map<PeerId, Distance> peers_;
+  Time seen_at_{};
+};
+
+Neighbors short_names_of(std::span<const PeerId> peers);
+
+// Members are in one site if a chain of members joins them, in which each names the next one as a
+// neighbor and is named by it. Requires: one list for each member.
+Sites sites_of(std::span<const PeerId> members, std::span<const Neighbors> neighbors);
+
+}  // namespace moshpit

@@ -1,0 +1,125 @@
+#include "peer/reunion.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <string>
+#include <utility>
+
+#include "average/anchor_merge.hpp"
+#include "base/tensor_starts.hpp"
+
+namespace moshpit {
+namespace {
+
+double total_weight_of(const ChunkReport& chunk) {
+  return chunk.mean_weight * static_cast<double>(chunk.contributors.count());
+}
+
+}  // namespace
+
+Reunion::Reunion(Network& network, Averager& averager, const Donor& donor, const RunPlan& plan)
+    : network_(network),
+      averager_(averager),
+      donor_(donor),
+      plan_(plan),
+      anchors_(plan.fragments) {}
+
+// The replicas of a grid differ a little, so they have no anchor in common.
+Reunion::Step Reunion::step_begins(const StepRequest& request) {
+  const Provenance& own = request.submission->provenance;
+  if (!own.tempo || !own.has_state || averager_.grid().dimensions() > 1) {
+    anchors_.clear();
+    return {};
+  }
+  Step step{request.fragment, anchors_.step_begins(request.step, request.fragment),
+            anchors_.kept(request.fragment)};
+  step.anchors.insert(step.anchors.begin(), {request.submission->state, fingerprint_of(own),
+                                             own.work, request.step, own.tempo->position});
+  return step;
+}
+
+Task<std::optional<RoundReport>> Reunion::merge(const Step& step, Admission& admission) {
+  if (!admission.repairs_replicas()) co_return std::nullopt;
+  auto terms = merge_terms(admission.members(), step.anchors, plan_.fragments);
+  if (!terms) co_return std::nullopt;
+  terms->weight = admission.has_sound_anchor() ? std::min(terms->weight, plan_.weight_limit) : 0;
+  AnchorMerge own{*admission.group_for_state(), *terms, step.anchors.front().values,
+                  tensor_starts_of_changes(plan_).at(step.fragment)};
+  auto merged = co_await merge_anchors(averager_, network_.loop(), std::move(own));
+  if (merged.anchor.empty()) co_return std::move(merged.report);
+  admission.anchors_merged(std::move(merged.anchor),
+                           terms->base.work + total_weight_of(merged.report.chunks.front()));
+  co_return std::move(merged.report);
+}
+
+std::vector<CommonAnchors::Attendee> Reunion::attendees(const RoundReport& round,
+                                                        const Admission& admission,
+                                                        const Review& review) const {
+  const std::vector<Provenance>& notes = admission.members();
+  std::vector<CommonAnchors::Attendee> others;
+  for (std::size_t i = 0; i < round.members.size(); ++i) {
+    if (i == round.self) continue;
+    const bool is_same = fingerprint_of(notes[i]) == fingerprint_of(notes[round.self]);
+    others.push_back({round.members[i], is_same,
+                      round.view[i] && (is_same || !review.state.empty()), notes[i].anchors,
+                      network_.is_relayed(round.members[i])});
+  }
+  return others;
+}
+
+void Reunion::step_ended(const Step& step, const StepReport& report, const Admission& admission,
+                         Review& review) {
+  if (step.anchors.empty()) return;
+  const RoundReport& round = report.rounds.back();
+  StepAnchor anchor = step.anchors.front();
+  anchor.position = review.provenance.tempo.value_or(Tempo()).position;
+  anchors_.step_ended(step.fragment, std::move(anchor), attendees(round, admission, review),
+                      round.view.count() != round.members.size());
+  anchors_.look_for_absent(links(), network_.loop().now());
+  if (review.state.empty()) return;
+  const std::vector<MemberVerdict>& verdicts = admission.verdict().members;
+  const bool has_lost = !verdicts[round.self].gives_state;
+  std::vector<PeerId> other_side;
+  for (std::size_t i = 0; i < round.members.size(); ++i) {
+    if (verdicts[i].gives_state == has_lost) other_side.push_back(round.members[i]);
+  }
+  warn_of_dropped_work(other_side, has_lost, review);
+}
+
+void Reunion::state_replaced(std::span<const PeerId> donors, Review& review) {
+  if (review.is_outside) anchors_.clear();
+  warn_of_dropped_work(donors, true, review);
+}
+
+void Reunion::state_downloaded() {
+  for (const Contact& peer : network_.connected_peers()) {
+    if (!network_.is_observer(peer.id)) anchors_.lend_to(peer.id);
+  }
+}
+
+void Reunion::warn_of_dropped_work(std::span<const PeerId> others, bool has_lost, Review& review) {
+  const auto parted = anchors_.take_given_up(others);
+  if (parted.empty()) return;
+  std::vector<std::string> names;
+  names.reserve(parted.size());
+  for (const auto& [peer, position] : parted) names.push_back(peer.brief());
+  review.warnings.push_back(
+      {fmt::format("apart {}", parted.begin()->second),
+       fmt::format("This peer was cut off from {} at optimizer step {}, for too long to merge the "
+                   "two models. The side that had trained less has taken the other's model, so {} "
+                   "work since then was dropped.",
+                   fmt::join(names, ", "), parted.begin()->second,
+                   has_lost ? "this side's" : "their")});
+}
+
+CommonAnchors::Links Reunion::links() const {
+  CommonAnchors::Links links;
+  for (const Contact& peer : network_.connected_peers()) links.linked.insert(peer.id);
+  for (const Contact& peer : network_.silenced()) links.silent.insert(peer.id);
+  links.downloading = donor_.takers();
+  links.has_no_line = network_.seems_without_line();
+  return links;
+}
+
+}  // namespace moshpit
