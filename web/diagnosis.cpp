@@ -157,6 +157,15 @@ void compare_replicas(const Grid& grid, const Members& members, Diagnosis& diagn
   }
 }
 
+void report_stall(Diagnosis& diagnosis) {
+  if (!diagnosis.facts.is_stalled) return;
+  if (diagnosis.replicas_agree == true) diagnosis.replicas_agree.reset();
+  diagnosis.findings.push_back(
+      {"stalled", fmt::format("No two machines have averaged for {:.0f} s. What they have trained "
+                              "since is in no common model yet, and goodput still counts it.",
+                              diagnosis.facts.average_age.value_or(0))});
+}
+
 void report_broken_paths(Diagnosis& diagnosis) {
   for (std::size_t i = 0; i < std::min(diagnosis.broken_paths.size(), most_paths_reported); ++i) {
     const BrokenPath& path = diagnosis.broken_paths[i];
@@ -334,6 +343,7 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   diagnosis.delays = delays_of(members);
   diagnosis.broken_paths = broken_paths_among(members, helpers);
   diagnosis.paths = paths_among(members);
+  diagnosis.facts = facts_of(members);
   diagnosis.checkpoint = newest_checkpoint_of(members);
   for (const MemberStatus& member : members) {
     diagnosis.time_use += member.health.time_use;
@@ -345,6 +355,7 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   report_broken_paths(diagnosis);
   report_incomplete_rounds(members, diagnosis);
   compare_replicas(grid, members, diagnosis);
+  report_stall(diagnosis);
   report_weak_machines(members, diagnosis);
   const MemberStatus* slow = slow_member(members, diagnosis);
   if (slow)

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "moshpit/peer.hpp"
+#include "web/fleet_facts.hpp"
 #include "web/pair_paths.hpp"
 
 namespace moshpit {
@@ -61,7 +62,7 @@ struct Diagnosis {
   std::optional<RoundMeans> rounds;  // the recent ones of all members
   std::map<PeerId, Delay> delays;    // of every member
   std::vector<BrokenPath> broken_paths;
-  std::optional<bool> replicas_agree;  // unknown until two members have tried to average
+  std::optional<bool> replicas_agree;  // unknown unless two members have lately tried to average
   std::optional<NewestCheckpoint> checkpoint;
   std::vector<RunFinding> findings;
   // Only in auto mode: as the member that is furthest knows them.
@@ -70,6 +71,7 @@ struct Diagnosis {
   std::uint64_t last_position = 0;
   TimeUse time_use{};  // of all members together
   std::vector<PairPath> paths{};
+  FleetFacts facts{};
 };
 
 Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,

@@ -6,6 +6,19 @@
 namespace moshpit {
 namespace {
 
+nlohmann::json number_or_null(std::optional<double> number) {
+  return number ? nlohmann::json(*number) : nlohmann::json();
+}
+
+nlohmann::json json_of_sites(const FleetFacts& facts) {
+  nlohmann::json sites = nlohmann::json::array();
+  for (const auto& [name, members] : facts.sites) {
+    sites.push_back({{"name", name}, {"peers", nlohmann::json::array()}});
+    for (const PeerId& member : members) sites.back()["peers"].push_back(member.text());
+  }
+  return sites;
+}
+
 nlohmann::json json_of_rounds(const std::optional<RoundMeans>& means) {
   if (!means) return nullptr;
   return {{"complete_share", means->complete_share},
@@ -55,6 +68,8 @@ void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
   run["auto"] = json_of_auto(diagnosis);
   run["goodput"] = json_of_goodput(diagnosis.time_use);
   run["rounds"] = json_of_rounds(diagnosis.rounds);
+  run["average_age"] = number_or_null(diagnosis.facts.average_age);
+  run["sites"] = json_of_sites(diagnosis.facts);
   run["replicas_agree"] = nullptr;
   if (diagnosis.replicas_agree) run["replicas_agree"] = *diagnosis.replicas_agree;
   run["checkpoint"] = json_of_checkpoint(diagnosis.checkpoint);
@@ -88,6 +103,10 @@ void add_member_health(nlohmann::json& object, const MemberStatus& member,
   object["goodput"] = json_of_goodput(health.time_use);
   object["rounds"] = json_of_rounds(means_of(health.recent));
   object["delay"] = {{"arrival", delay.arrival}, {"transfer", delay.transfer}};
+  object["site"] = health.site;
+  object["average_age"] = nullptr;
+  if (health.average_age) object["average_age"] = seconds(*health.average_age);
+  object["work_share"] = number_or_null(diagnosis.facts.work_share_of(member.id));
   object["steps_apart"] = health.steps_apart;
   object["bytes_sent"] = health.bytes_sent;
   object["bytes_received"] = health.bytes_received;

@@ -53,6 +53,27 @@ TEST_F(DiagnosisTest, AHealthyRunHasNoFindings) {
   EXPECT_DOUBLE_EQ(found.rounds.value().seconds(), 0.5);
 }
 
+TEST_F(DiagnosisTest, SitesAndWorkAreThoseThatThePeersHaveSeen) {
+  a.site = b.site = "lab \"a\"";
+  a.merged_samples_per_second = 30;
+  b.merged_samples_per_second = 10;
+  EXPECT_EQ(diagnosis().facts.sites_in_words(), "lab \"a\" (2 machines)");
+  EXPECT_NE(metrics().find(R"(name="b",site="lab \"a\""} 1)"), std::string::npos);
+  EXPECT_NE(metrics().find("name=\"a\"} 0.75\n"), std::string::npos);
+  EXPECT_EQ(diagnosis().facts.work_share_of(members[2].id), 0);
+}
+
+TEST_F(DiagnosisTest, ReplicasDoNotAgreeWhileNobodyAverages) {
+  a.cadence = b.cadence = c.cadence = Cadence{1s, 400ms};
+  a.average_age = b.average_age = 78s;
+  c.average_age = 2s;
+  EXPECT_EQ(findings(), "");
+  c.average_age = 80s;
+  EXPECT_TRUE(findings().starts_with("stalled: No two machines have averaged for 78 s."));
+  EXPECT_EQ(diagnosis().replicas_agree, std::nullopt);
+  EXPECT_NE(metrics().find("moshpit_average_age_seconds 78\n"), std::string::npos);
+}
+
 TEST_F(DiagnosisTest, GoodputNamesTheLargestLoss) {
   a.time_use.seconds = {90, 6, 4};
   b.time_use.seconds = {80, 0, 20};

@@ -55,17 +55,18 @@ function statusCell(member) {
   return cell;
 }
 
+const percent = (share) => share === null ? "–" : `${Math.round(100 * share)}%`;
 const goodput = (use) => use ? `${Math.round(100 * use.share)}% (${use.largest_loss})` : "–";
 
 function row(member) {
   const made = line("tr", member.state, "");
   const delay = member.delay.arrival + member.delay.transfer;
-  made.append(nameCell(member), statusCell(member),
+  made.append(nameCell(member), statusCell(member), line("td", "", member.site || "–"),
               line("td", "", member.place || "no group"),
               number(amount(member.step)), number(amount(member.local_steps)),
               number(amount(member.local_steps_per_second)),
               number(member.local_steps === 0 ? "–" : loss(member.loss)),
-              number(goodput(member.goodput)),
+              number(percent(member.work_share)), number(goodput(member.goodput)),
               number(completeShare(member.rounds)), number(roundTime(member.rounds)),
               number(member.rounds ? shortTime(delay) : "–"), ...networkCells(member));
   return made;

@@ -115,6 +115,24 @@ void expose_members(Exposition& out, const std::vector<MemberStatus>& all,
            [](One one) { return one.health.steps_apart; });
 }
 
+void expose_facts(Exposition& out, const std::vector<MemberStatus>& all, const FleetFacts& facts) {
+  using One = const MemberStatus&;
+  out.single("average_age_seconds", "Time since any peer averaged with another.",
+             facts.average_age);
+  out.each(all, "peer_average_age_seconds", "Time since the peer averaged with another.",
+           [](One one) {
+             return part_of(one.health.average_age, [](Duration age) { return seconds(age); });
+           });
+  out.each(all, "peer_work_ratio",
+           "The peer's share of the samples that recently reached the model.",
+           [&](One one) { return facts.work_share_of(one.id); });
+  out.begin("peer_site_info", "1 for each peer that is in a site.");
+  for (One one : all) {
+    if (one.health.site.empty()) continue;
+    out.sample(peer_labels(named(one)) + "," + metric_label("site", one.health.site), 1);
+  }
+}
+
 void expose_goodput(Exposition& out, const std::vector<MemberStatus>& all, const TimeUse& of_run) {
   const auto share = [](const TimeUse& use, std::size_t kind) {
     return use.total() > 0 ? std::optional(use.share(static_cast<TimeUse::Kind>(kind)))
@@ -158,6 +176,7 @@ std::string metrics_text(const RunPlan& plan, std::uint64_t step,
   out.single("helpers", "Helpers of the run.", helpers.size());
   expose_diagnosis(out, diagnosis);
   expose_members(out, members, diagnosis);
+  expose_facts(out, members, diagnosis.facts);
   expose_goodput(out, members, diagnosis.time_use);
   expose_traffic(out, members, "peer");
   expose_traffic(out, helpers, "helper");

@@ -42,12 +42,16 @@ function drawHealth(run) {
   show("complete", completeShare(run.rounds));
   show("round", roundTime(run.rounds));
   show("replicas", run.replicas_agree === null ? "–" : run.replicas_agree ? "agree" : "differ");
+  show("average", run.average_age === null ? "none" : `${duration(run.average_age)} ago`);
   show("checkpoint", run.checkpoint ? `${duration(run.checkpoint.age)} ago` : "none");
   show("waiting", isOver(run) ? "The run is finished." : `The run waits for ${run.waiting_for}.`);
   show("goodput", run.goodput ? `Goodput: ${run.goodput.text}.` : "");
   element("goodput").hidden = !run.goodput;
   show("cadence", run.auto?.sentence ?? "");
   element("cadence").hidden = !run.auto;
+  const sites = run.sites.map((site) => `${site.name} (${site.peers.length})`);
+  show("sites", `Sites: ${sites.join(", ")}.`);
+  element("sites").hidden = sites.length === 0;
   show("paths", `Paths: ${run.path_lines.join("; ")}.`);
   element("paths").hidden = run.path_lines.length === 0;
   drawFindings(element("findings"), run.findings);

@@ -31,10 +31,13 @@ std::string goodput_in_words(const TimeUse& use) {
 }
 
 // The name comes last, because its width on a terminal is not known.
-constexpr const char* health_columns = "{:8}  {:11}  {:>8}  {:>8}  {:>10}  {:>9}  {:>9}  {:18}  {}";
+constexpr const char* health_columns =
+    "{:8}  {:11}  {:>8}  {:>8}  {:>10}  {:>9}  {:>9}  {:>4}  {:18}  {}";
 constexpr const char* helper_columns = "{:8}  {:>9}  {:>9}  {:21}  {}";
 
-std::string health_line(const MemberStatus& member, const Delay& delay) {
+std::string health_line(const MemberStatus& member, const Diagnosis& diagnosis) {
+  const Delay& delay = diagnosis.delays.at(member.id);
+  const auto work = diagnosis.facts.work_share_of(member.id);
   const PeerHealth& health = member.health;
   const auto rounds = means_of(health.recent);
   return fmt::format(health_columns, member.id.brief(), activity_name(health.activity),
@@ -42,7 +45,8 @@ std::string health_line(const MemberStatus& member, const Delay& delay) {
                      rounds ? time_in_words(rounds->seconds()) : "-",
                      rounds ? time_in_words(delay.seconds()) : "-",
                      bytes_in_words(health.bytes_sent), bytes_in_words(health.bytes_received),
-                     goodput_in_words(health.time_use), health.name);
+                     work ? share_in_words(*work) : "-", goodput_in_words(health.time_use),
+                     health.name);
 }
 
 std::string helper_line(const MemberStatus& helper) {
@@ -65,9 +69,15 @@ std::string checkpoint_in_words(const std::optional<NewestCheckpoint>& newest) {
                      newest->peer.brief());
 }
 
-std::string agreement_in_words(std::optional<bool> agree) {
-  if (!agree) return "not compared yet";
-  return *agree ? "agree" : "differ";
+std::string agreement_in_words(const Diagnosis& diagnosis) {
+  if (diagnosis.replicas_agree) return *diagnosis.replicas_agree ? "agree" : "differ";
+  return diagnosis.facts.is_stalled ? "not compared since the last average" : "not compared yet";
+}
+
+void add_facts(const FleetFacts& facts, std::vector<std::string>& lines) {
+  if (!facts.sites.empty()) lines.push_back("Sites:            " + facts.sites_in_words());
+  const auto& age = facts.average_age;
+  lines.push_back("Last average:     " + (age ? time_in_words(*age) + " ago" : "none yet"));
 }
 
 }  // namespace
@@ -77,9 +87,9 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
                                        const std::vector<MemberStatus>& helpers) {
   std::vector<std::string> lines{
       "", fmt::format(health_columns, "peer", "activity", "complete", "round", "waited for", "sent",
-                      "received", "goodput (top loss)", "name")};
+                      "received", "work", "goodput (top loss)", "name")};
   for (const MemberStatus& member : members) {
-    lines.push_back(health_line(member, diagnosis.delays.at(member.id)));
+    lines.push_back(health_line(member, diagnosis));
   }
   if (!helpers.empty()) {
     lines.emplace_back();
@@ -98,7 +108,8 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
   lines.push_back("Recent rounds:    " + rounds_in_words(diagnosis.rounds));
   for (const std::string& line : describe_paths(diagnosis.paths))
     lines.push_back("Paths:            " + line);
-  lines.push_back("Replicas:         " + agreement_in_words(diagnosis.replicas_agree));
+  add_facts(diagnosis.facts, lines);
+  lines.push_back("Replicas:         " + agreement_in_words(diagnosis));
   lines.push_back("Last checkpoint:  " + checkpoint_in_words(diagnosis.checkpoint));
   for (const RunFinding& finding : diagnosis.findings) lines.push_back("! " + finding.sentence);
   return lines;
