@@ -87,8 +87,8 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   # a replay that has no donor for a while, a slow link that thaws, and one that replays too slowly.
   # A bad update beside work that was packed long ago, and a slow link that only one owner sees.
   # Unequal pulls, which let rounding errors add up. A slow lookup before the last average.
-  # The means of a pause, and the old costs of a peer that has caught up.
-  foreach(seed 300 957 2012 2223 2492 2581 2776 3055 3147 3931 4078 4085 4429 4465 4555)
+  # The means of a pause, and the old costs of a peer that has caught up. A kill in a partition.
+  foreach(seed 300 957 2012 2210 2223 2492 2581 2776 3055 3147 3931 4078 4085 4429 4465 4555)
     moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2)
   endforeach()
   moshpit_sweep(training_in_sites check_training --sites 1 20)

@@ -130,8 +130,9 @@ void CommonAnchors::replace(const Values& anchor, const Values& copy) {
 void CommonAnchors::look_for_absent(const Links& links, Time now) {
   for (const PeerId& peer : links.downloading) add_downloading(peer);
   for (auto& [peer, holder] : holders_) {
-    const bool seems_cut_off =
-        holder.is_relayed || links.has_no_line || links.silent.contains(peer);
+    // Whoever closed its link before this peer lost its own line is dead.
+    const bool seems_cut_off = links.silent.contains(peer) ||
+                               (holder.is_linked && (holder.is_relayed || links.has_no_line));
     holder.is_linked = links.linked.contains(peer);
     holder.is_cut_off = !holder.is_linked && (holder.is_cut_off || seems_cut_off);
     if (holder.is_cut_off) holder.missed = 0;
