@@ -18,6 +18,8 @@ constexpr int least_tries = 4;
 // The pause between two probes of a peer triples, so that the first second has the needed tries.
 constexpr double first_pause = 0.05;  // seconds
 constexpr double longest_pause = 600;
+// In a round of less, the members' notes take about as many bytes as their values.
+constexpr double least_model_bytes = 16 << 10;
 // An outage does not make a peer a stranger.
 constexpr Duration remembered_for = std::chrono::minutes(10);
 
@@ -30,6 +32,14 @@ std::uint16_t short_name_of(const PeerId& peer) {
 }
 
 }  // namespace
+
+// A limit holds for all links alike, so behind a low one no peer is near. With a tiny model, the
+// probes would cost a slow link more than its rounds do.
+std::size_t Proximity::largest_probe(double model_bytes, double limit) {
+  const auto largest = static_cast<double>(probe_sizes.back());
+  const bool is_limited = limit > 0 && largest / limit > seconds(quick_answer);
+  return is_limited || model_bytes < least_model_bytes ? 0 : probe_sizes.back();
+}
 
 void Proximity::see(std::span<const PeerId> linked, Time now) {
   seen_at_ = now;
@@ -51,7 +61,7 @@ std::optional<Proximity::Probe> Proximity::next(Time now) const {
 void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, Time now) {
   Distance& one = peers_[probe.peer];
   one.name = name;
-  if (took <= quick_answer && one.stage + 1 < probe_sizes.size()) {
+  if (took <= quick_answer && probe_sizes.at(one.stage) < largest_probe_) {
     one = {.stage = one.stage + 1, .name = name, .due = one.due, .linked_at = one.linked_at};
     return;
   }
@@ -61,7 +71,7 @@ void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, 
 
 void Proximity::failed(const Probe& probe, Time now) {
   Distance& one = peers_[probe.peer];
-  one.due = now + pause_after(std::max(one.tries, least_tries));
+  one.due = now + pause_after(least_tries + one.failures++);
 }
 
 // The distance of a peer that has not come to the largest probe is only a lower bound.

@@ -31,8 +31,14 @@ class Proximity {
     std::size_t stage = 0;  // an index of probe_sizes
   };
 
-  // `name`: a hash of the site that the user has named, or 0.
-  explicit Proximity(std::uint32_t name = 0) : name_(name) {}
+  // The largest probe that is worth its bytes. `model_bytes`: packed in one bit. `limit`: this
+  // peer's own, in bytes a second, or 0.
+  static std::size_t largest_probe(double model_bytes, double limit);
+
+  // `name`: a hash of the site that the user has named, or 0. Without the largest size of probes,
+  // only names count.
+  explicit Proximity(std::uint32_t name = 0, std::size_t largest_probe = probe_sizes.back())
+      : name_(name), largest_probe_(largest_probe) {}
 
   // The trainers that are connected now.
   void see(std::span<const PeerId> linked, Time now);
@@ -50,6 +56,7 @@ class Proximity {
     std::size_t stage = 0;
     Duration least = Duration::max();  // at that stage
     int tries = 0;                     // likewise
+    int failures = 0;
     std::uint32_t name = 0;
     Time due{};
     Time linked_at{};
@@ -59,6 +66,7 @@ class Proximity {
   std::optional<Duration> radius() const;
 
   std::uint32_t name_;
+  std::size_t largest_probe_;
   std::map<PeerId, Distance> peers_;
   Time seen_at_{};
 };

@@ -58,6 +58,16 @@ TEST(Proximity, EqualLinksMakeNoSite) {
   EXPECT_EQ(neighbors_among({{20ms, 1e6}, {200ms, 1e6}}), Numbers{});
 }
 
+TEST(Proximity, ALimitedLinkOrATinyModelGetsOnlyEmptyProbes) {
+  EXPECT_EQ(Proximity::largest_probe(1e6, 0), Proximity::probe_sizes.back());
+  EXPECT_EQ(Proximity::largest_probe(1e3, 0), 0U);
+  Proximity proximity(0, Proximity::largest_probe(1e6, 1e5));
+  const PeerId peer = numbered_peer(1);
+  proximity.see({&peer, 1}, Time{1s});
+  proximity.answered({peer, 0}, 0, 100us, Time{1s});
+  EXPECT_EQ(proximity.next(Time{2s}).value().stage, 0U);
+}
+
 TEST(Proximity, NamesCountBeforeMeasurements) {
   const std::vector<ProbedLink> links{{30ms, 1e6, 7}, {200us, 125e6, 9}, lan, {30ms, 1e6}};
   EXPECT_EQ(neighbors_among(links, 7), (Numbers{0, 2}));

@@ -19,11 +19,14 @@ std::uint32_t hash_of_site(const std::string& name) {
 
 }  // namespace
 
-SiteFinder::SiteFinder(Network& network, const std::string& name, std::function<bool()> has_use)
+SiteFinder::SiteFinder(Network& network, const std::string& name, std::uint64_t parameters,
+                       std::function<bool()> has_use)
     : network_(network),
       name_(hash_of_site(name)),
+      largest_probe_(Proximity::largest_probe(
+          static_cast<double>(parameters) / 8 * network.bulk_weight(), network.line_limit())),
       has_use_(std::move(has_use)),
-      proximity_(name_),
+      proximity_(name_, largest_probe_),
       tasks_(network.loop()) {
   network_.serve(Protocol::proximity, *this);
   tasks_.spawn(keep_probing());
@@ -35,6 +38,7 @@ SiteFinder::~SiteFinder() { network_.stop_serving(Protocol::proximity); }
 Task<Bytes> SiteFinder::answer(Contact /*from*/, Bytes question) {
   const auto stage = std::to_integer<std::size_t>(question.empty() ? std::byte() : question[0]);
   if (question.size() != 1 || stage >= Proximity::probe_sizes.size()) co_return Bytes();
+  if (Proximity::probe_sizes.at(stage) > largest_probe_) co_return Bytes();
   Bytes bytes;
   append_little_endian(bytes, name_);
   bytes.resize(std::max(bytes.size(), Proximity::probe_sizes[stage]));

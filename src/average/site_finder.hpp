@@ -2,6 +2,7 @@
 // One thread: the loop's.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -16,7 +17,8 @@ namespace moshpit {
 class SiteFinder final : public Service {
  public:
   // `name`: PeerOptions::site. It probes only while `has_use` says so.
-  SiteFinder(Network& network, const std::string& name, std::function<bool()> has_use);
+  SiteFinder(Network& network, const std::string& name, std::uint64_t parameters,
+             std::function<bool()> has_use);
   SiteFinder(const SiteFinder&) = delete;
   SiteFinder& operator=(const SiteFinder&) = delete;
   ~SiteFinder() override;
@@ -34,6 +36,7 @@ class SiteFinder final : public Service {
 
   Network& network_;
   std::uint32_t name_;
+  std::size_t largest_probe_;
   std::function<bool()> has_use_;
   Proximity proximity_;
   TaskGroup tasks_;

@@ -28,7 +28,7 @@ AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averag
       progress_(progress),
       layout_(plan),
       reunion_(network, averager, donor, layout_.plan()),
-      sites_(network, site, [this] { return averager_.grid().dimensions() == 1; }),
+      sites_(network, site, plan.changes, [this] { return averager_.grid().dimensions() == 1; }),
       server_(
           network, layout_,
           [this](const PeerId& says, RoundTime time) { slow_members_.hear(says, time); },
