@@ -8,28 +8,27 @@
 
 namespace moshpit {
 
-inline CLI::Option* declare_name(CLI::App& command, std::string& name) {
-  const auto objection = [](const std::string& given) {
-    const auto problem = check_name(given);
+inline auto name_check(const char* of) {
+  return [of](const std::string& given) {
+    const auto problem = check_name(given, of);
     return problem ? problem->message() : "";
   };
+}
+
+inline CLI::Option* declare_name(CLI::App& command, std::string& name) {
   return command
       .add_option("--name", name,
                   "Name of this machine on the live page, in 'moshpit status' and in /metrics "
                   "(default: the host name)")
-      ->check(objection);
+      ->check(name_check("machine"));
 }
 
 inline CLI::Option* declare_site(CLI::App& command, std::string& site) {
-  const auto objection = [](const std::string& given) {
-    const auto problem = check_name(given, "site");
-    return problem ? problem->message() : "";
-  };
   return command
       .add_option("--site", site,
                   "In auto mode, machines of one site average among themselves first (default: "
                   "sites are found by measurement)")
-      ->check(objection);
+      ->check(name_check("site"));
 }
 
 }  // namespace moshpit
