@@ -17,7 +17,7 @@ constexpr double memory = 0.9;
 
 // Times what the line carries. The news of a queue travel for a round trip; a pace that followed
 // its length faster than that would swing.
-constexpr double without_queue = 1.12;
+constexpr double slope = 0.05;  // for each wanted queue more or less
 constexpr double least = 0.75;
 constexpr double slowest = BandwidthLimit::least;
 
@@ -51,8 +51,9 @@ void Pace::see(const LineLook& look, Time now) {
   if (look.under_way == 0) line_.nothing_is_under_way();
   const bool loses = loses_much(look);
   if (now < left_until_) return;
-  // One link alone may be delayed, and lose something, at its other end.
-  const Duration queue = look.busy > 1 ? look.queue : Duration{0};
+  // One link alone may be delayed, and lose something, at its other end. To follow that
+  // does no harm if there is no other link.
+  const Duration queue = look.busy > 1 || look.has_one_link ? look.queue : Duration{0};
   if (loses && now >= lossy_until_) lost(queue, now);
   if (queue > usual_queue) begun_ = true;
   if (!begun_ || (look.busy == 0 && !look.waited)) return;
@@ -76,8 +77,8 @@ bool Pace::loses_much(const LineLook& look) {
 
 double Pace::gain(Duration queue) const {
   if (free_looks_ > many_free_looks) return searching;
-  const double part = seconds(queue) / seconds(wanted_queue_);
-  return std::max(least, without_queue - (without_queue - 1) * part);
+  const double excess = seconds(queue - wanted_queue_) / seconds(wanted_queue_);
+  return std::max(least, 1 - slope * excess);
 }
 
 void Pace::lost(Duration queue, Time now) {

@@ -28,6 +28,7 @@ struct LineLook {
   std::size_t lossy = 0;        // links on which something was
   Duration queue{};             // by which the least delayed of the busy ones is delayed
   bool waited = false;          // somebody had to wait for the pace
+  bool has_one_link = false;    // no other one has been busy lately
 };
 
 class Pace {
@@ -41,7 +42,7 @@ class Pace {
 
  private:
   // A line whose queue holds less than this loses packets before it is seen to be full.
-  static constexpr Duration usual_queue = std::chrono::milliseconds(40);
+  static constexpr Duration usual_queue = std::chrono::milliseconds(15);
 
   bool loses_much(const LineLook& look);
   double gain(Duration queue) const;

@@ -216,6 +216,15 @@ TEST(Pace, WhatOneLinkAloneLosesIsLostAtItsOtherEnd) {
   EXPECT_EQ(pace.bytes_per_second(), 0u);
 }
 
+TEST(Pace, TheQueueOfAPeersOnlyLinkIsKeptShortToo) {
+  Pace pace;
+  Time now = Time{} + 1h;
+  LineLook look = one_look(1, 25ms);
+  look.has_one_link = true;
+  for (int i = 0; i < 10; ++i) pace.see(look, now += Pace::between_looks);
+  EXPECT_GT(pace.bytes_per_second(), 0u);
+}
+
 TEST(Pace, ALineThatLosesALittleAndHasNoQueueIsLeftToTcp) {
   Pace pace;
   Time now = Time{} + 1h;

@@ -9,6 +9,7 @@ namespace {
 // Bytes from one look to the next. The round trip of a link that carries less says little of the
 // line.
 constexpr std::uint64_t much = 8 * 1024;
+constexpr Duration lately = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -41,6 +42,8 @@ LineLook Uplink::look() {
   for (auto& [socket, link] : links_) {
     if (const auto now = progress_(socket)) look_at(link, *now, line);
   }
+  const auto is_in_use = [this](const auto& one) { return one.second.busy_at > looked_ - lately; };
+  line.has_one_link = std::ranges::count_if(links_, is_in_use) == 1;
   // At the end of a burst the last delays are those of the burst.
   if (line.under_way < 2) line.busy = std::min(line.busy, line.under_way);
   return line;
@@ -57,6 +60,7 @@ void Uplink::look_at(Connection& link, const TcpProgress& now, LineLook& line) c
   if (now.resent > before.resent) ++line.lossy;
   if (now.in_flight) ++line.under_way;
   if (delivered < much) return;
+  link.busy_at = looked_;
   const Duration queue = now.round_trip - now.shortest_round_trip;
   line.queue = line.busy == 0 ? queue : std::min(line.queue, queue);
   ++line.busy;

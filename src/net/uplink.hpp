@@ -43,6 +43,7 @@ class Uplink {
   struct Connection {
     TcpProgress progress;  // when it was last looked at
     bool is_far = false;
+    std::optional<Time> busy_at{};
   };
   bool keeps_pace(int socket) const;
   LineLook look();
