@@ -229,6 +229,8 @@ void add_standings(py::module_& module) {
                     "Whether a peer is downloading this one's model, or is about to.")
       .def_readonly("bytes_sent", &Snapshot::bytes_sent)
       .def_readonly("bytes_received", &Snapshot::bytes_received)
+      .def_readonly("model_bytes_received", &Snapshot::model_bytes_received,
+                    "The part of bytes_received that was whole weights: downloads and repairs.")
       .def_readonly("download", &Snapshot::download, "The current or last download, or None.")
       .def("__repr__", &described);
   py::class_<MemberStatus>(module, "MemberStatus",

@@ -30,6 +30,10 @@ Task<std::optional<Bytes>> SimLink::receive() {
 
 std::size_t SimLink::backlog() const { return network_ ? network_->backlog(end_) : 0; }
 
+std::optional<std::size_t> SimLink::on_its_way() {
+  return network_ ? network_->on_its_way(end_) : 0;
+}
+
 bool SimLink::is_acknowledged() { return network_ && network_->is_acknowledged(end_); }
 
 Task<bool> SimLink::drained(std::size_t bytes, Time deadline) {

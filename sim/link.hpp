@@ -27,6 +27,7 @@ class SimLink final : public Link {
   void send(Frame frame, Priority priority) override;
   Task<std::optional<Bytes>> receive() override;
   std::size_t backlog() const override;
+  std::optional<std::size_t> on_its_way() override;
   bool is_acknowledged() override;
   Task<bool> drained(std::size_t bytes, Time deadline) override;
 

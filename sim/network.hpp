@@ -47,6 +47,7 @@ class Network {
   std::unique_ptr<SimLink> punch(Computer& from, const Punch& punch);
   void send(LinkEnd end, Bytes frame, Priority priority);
   std::size_t backlog(LinkEnd end) const;
+  std::size_t on_its_way(LinkEnd end);
   bool is_acknowledged(LinkEnd end) const;
   void consumed(LinkEnd end, std::size_t bytes);
   void forget_link(LinkEnd end);  // closes, too

@@ -81,6 +81,11 @@ void Network::send(LinkEnd end, Bytes frame, Priority priority) {
 
 std::size_t Network::backlog(LinkEnd end) const { return end->backlog; }
 
+std::size_t Network::on_its_way(LinkEnd end) {
+  hear_acknowledgements(*end);
+  return end->backlog + end->unacknowledged;
+}
+
 // The system of a frozen computer goes on acknowledging.
 bool Network::is_acknowledged(LinkEnd end) const {
   const Computer& own = *end->computer;

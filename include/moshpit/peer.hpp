@@ -85,6 +85,8 @@ struct Snapshot {
   bool serves_late_peer = false;
   // A message about helpers that are lost or have damaged data; empty if there are none.
   std::string helper_trouble{};
+  // The part of `bytes_received` that was whole weights: downloads, and repairs of replicas.
+  std::uint64_t model_bytes_received = 0;
 };
 
 // A member of the run, as it described itself in the directory.

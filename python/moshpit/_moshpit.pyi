@@ -106,6 +106,7 @@ class Snapshot:
     waiting_for: str
     bytes_sent: int
     bytes_received: int
+    model_bytes_received: int
     download: Optional[DownloadProgress]
     serves_late_peer: bool
 

@@ -171,7 +171,8 @@ class Optimizer(Optimizers):
         """Returns a flat dict for TensorBoard or W&B. It does not wait for other ranks or peers.
 
         step, peers; loss (the mean of the peers' latest losses, or NaN: see step()); bytes_sent,
-        bytes_received; waiting_fraction (of the time, spent on averaging instead of training);
+        bytes_received; model_bytes_received (the part that was whole weights, as in a download);
+        waiting_fraction (of the time, spent on averaging instead of training);
         failed_rounds; dropped (batches and periods, for NaN or huge values); goodput and
         fleet_goodput (of the time, spent on work that was kept), and lost_CAUSE for the rest.
         """

@@ -6,7 +6,6 @@
 #include "sim/training/auto_fleet.hpp"
 #include "wire/chunk.hpp"
 #include "wire/replica_messages.hpp"
-#include "wire/train_messages.hpp"
 
 namespace moshpit::sim {
 namespace {
@@ -79,7 +78,10 @@ class SitesTest : public ::testing::Test {
   void count(const Host& from, const Host& to, ByteView frame) {
     const auto chunk = decode_chunk(frame);
     if (chunk && site_of(from) == 0 && site_of(to) != 0) values_out += chunk->header.elements;
-    if (chunk && chunk->header.codec == Codec::fp32) fp32_values += chunk->header.elements;
+    if (chunk && chunk->header.codec == Codec::fp32) {
+      fp32_values += chunk->header.elements;
+      repaired += chunk->header.elements;
+    }
     const auto update =
         frame.size() > envelope_size ? decode_piece_update(payload_of(frame)) : std::nullopt;
     if (update) fp32_values += update->values.size() / sizeof(float);
@@ -99,13 +101,15 @@ class SitesTest : public ::testing::Test {
            static_cast<double>(steps_of_all);
   }
 
-  void cut_off_from(std::size_t border, Duration lasts) {
+  void cut_off_from(std::size_t border, Duration lasts, const std::function<void()>& halfway = {}) {
     std::vector<Host*> below;
     std::vector<Host*> others;
     for (std::size_t i = 0; i < sites.size(); ++i)
       (i < border ? below : others).push_back(&fleet->world().host(i));
     fleet->world().split(below, others);
-    fleet->run_for(lasts);
+    fleet->run_for(lasts / 2);
+    if (halfway) halfway();
+    fleet->run_for(lasts / 2);
     fleet->world().heal();
   }
 
@@ -130,6 +134,7 @@ class SitesTest : public ::testing::Test {
   std::size_t lost = 0;
   std::size_t values_out = 0;
   std::size_t fp32_values = 0;
+  std::size_t repaired = 0;  // those of them that were in rounds
 };
 
 TEST_F(SitesTest, AValueCrossesTheLinkOnceAndBothSitesCountAlike) {
@@ -163,27 +168,51 @@ TEST_F(SitesTest, ASiteThatJoinsLaterBecomesAMember) {
   EXPECT_NEAR(share_of_last(before), 1, 0.2);
 }
 
-TEST_F(SitesTest, NewcomersPassTheModelOnAndDownloadItOnce) {
+TEST_F(SitesTest, NewcomersToALonePeerDownloadTheModelOnce) {
   start({0, 1, 2, 3, 4, 5, 6, 7});
   for (std::size_t peer = 1; peer < 8; ++peer) fleet->world().host(peer).crash();
   fleet->run_for(25s);
-  std::size_t from_the_first = 0;
-  fleet->world().on_delivery([&](Time, const Host& from, const Host& to, ByteView frame) {
-    count(from, to, frame);
-    const auto piece = frame.size() > envelope_size
-                           ? decode_state_piece(to_bytes(payload_of(frame)))
-                           : std::nullopt;
-    if (piece && site_of(from) == 0) from_the_first += piece->values.size() / sizeof(float);
-  });
   for (std::size_t peer = 1; peer < 8; ++peer) {
     fleet->replace(peer, 0);
     fleet->run_for(20ms);
   }
   fleet->run_for(20s);
   EXPECT_EQ(group, 8U);
-  EXPECT_GE(from_the_first, TallyModel::size);
-  EXPECT_LT(from_the_first, 3 * TallyModel::size);
   EXPECT_EQ(fp32_values, 0U) << "beside the downloads";
+}
+
+TEST_F(SitesTest, NewcomersToARunningGroupPassTheModelOn) {
+  start({0, 1, 2, 3, 4, 5, 6, 7, 8, 9});
+  for (std::size_t peer = 2; peer < 10; ++peer) fleet->world().host(peer).crash();
+  fleet->run_for(25s);
+  std::size_t from_members = 0;
+  fleet->world().on_delivery([&](Time, const Host& from, const Host& to, ByteView frame) {
+    const std::size_t before = fp32_values;
+    count(from, to, frame);
+    if (site_of(from) < 2) from_members += fp32_values - before;
+  });
+  for (std::size_t peer = 2; peer < 10; ++peer) {
+    fleet->replace(peer, 0);
+    fleet->run_for(20ms);
+  }
+  lost = 0;
+  fleet->run_for(20s);
+  EXPECT_GE(from_members, TallyModel::size);
+  EXPECT_LT(from_members, 4 * TallyModel::size);
+  EXPECT_EQ(lost, 0U);
+  fleet->run_for(20s);  // some may have been followers first
+  EXPECT_EQ(group, 10U);
+}
+
+TEST_F(SitesTest, AMachineThatJoinsOneSideCostsNeitherSideItsWork) {
+  start({0, 0, 1, 1}, 4e7);
+  const std::vector<float> before = weights();
+  cut_off_from(2, 20s, [this] { fleet->replace(1, 0); });
+  fleet->run_for(10s);
+  EXPECT_EQ(group, 4U);
+  EXPECT_EQ(repaired, 0U) << "only the new machine lacks a common anchor";
+  EXPECT_GT(share_of_last(before), 0.7);
+  EXPECT_LT(share_of_last(before), 1.4);
 }
 
 class SidesThatWereApart : public SitesTest,

@@ -41,10 +41,11 @@ double error_of_a_round(Codec codec) { return 2 * encoding_error(codec, 1, 1); }
 // residuals that the step leaves, and of those that it finds: R <= error * (moved + 2 R).
 //
 // Auto mode may use one bit, which sends the larger of the two values and keeps the other. So a
-// peer keeps at most one move, and an owner about as much. Without error feedback, half a move is
-// lost in every step.
-double largest_residual(const RunPlan& run, double moved) {
-  if (run.mode == TrainingMode::automatic) return 2 * moved;
+// peer keeps at most one move, and a site's deputy and an owner about as much each. Without error
+// feedback, half a move is lost in every step.
+double largest_residual(const TrialPlan& plan, double moved) {
+  const RunPlan& run = plan.run;
+  if (run.mode == TrainingMode::automatic) return (plan.sites.empty() ? 2 : 3) * moved;
   const double error = error_of_a_round(run.codec);
   return error * moved / (1 - 2 * error);
 }
@@ -280,7 +281,7 @@ void TrainingChecker::check_error_feedback() {
     const double least = batches_of_a_step();
     moved = std::max({moved, weighted_change(ProbeModel::counted), weight_of(*before) * least});
     if (plan_.run.codec != Codec::fp32) ++steps_summed_;
-    const double granted = 2 * largest_residual(plan_.run, moved);
+    const double granted = 2 * largest_residual(plan_, moved);
     if (std::abs(unsent) <= granted) continue;
     return findings_.add("T7", fmt::format("rounding errors add up to {:.3g} by step {}, but "
                                            "residuals explain at most {:.3g}",

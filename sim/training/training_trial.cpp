@@ -194,6 +194,9 @@ void Device::settled(const StepReport& report, Duration) {
         fmt::format(" {}/{} on {} ({:.2f} + {:.2f} s)", round.view.count(), round.members.size(),
                     round.grid.text(), seconds(round.matching), seconds(round.reducing));
     if (!round.sites.empty()) groups += fmt::format(" in site {}", round.sites[round.self]);
+    std::set<std::string> losses;
+    for (const LostPeer& lost : round.lost) losses.insert(lost.sentence);
+    for (const std::string& loss : losses) groups += fmt::format(" [{}]", loss);
   }
   if (run.mode == TrainingMode::automatic) {
     groups += "  " + trainee->auto_training().cadence().value_or(Cadence()).sentence();

@@ -58,7 +58,7 @@ Task<MergedAnchor> merge_anchors(Averager& averager, Loop& loop, AnchorMerge mer
   };
   co_await for_each_chunk(loop, shapes.size(), subtract);
   auto report = co_await averager.average_state_in(merge.group, vector, Averager::Extra::merge);
-  if (!std::ranges::all_of(report.chunks, &ChunkReport::averaged))
+  if (!merge.terms.has_base || !std::ranges::all_of(report.chunks, &ChunkReport::averaged))
     co_return MergedAnchor{std::move(report)};
   SharedDraft merged(merge.anchor.size());
   const std::function<void(std::size_t)> add = [&](std::size_t i) {

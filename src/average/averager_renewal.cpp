@@ -14,7 +14,8 @@ Task<std::optional<Group>> Averager::renew_group(RoundTime time) {
   RenewalTerms terms{static_cast<std::uint64_t>(all_reduce_.bandwidth()), content_};
   if (reviewer_) terms.note = reviewer_->note();
   std::function<Time()> latest_chunk = [this] { return all_reduce_.latest_chunk(); };
-  auto group = co_await matchmaking_.renew_group(time, std::move(terms), std::move(latest_chunk));
+  auto group = co_await matchmaking_.renew_group(time, std::move(terms), std::move(latest_chunk),
+                                                 all_reduce_.longest_queue());
   if (!group && !claims_.stands_for(time)) stand(time, claims_.key());
   co_return group;
 }

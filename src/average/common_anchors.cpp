@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 #include "base/hash.hpp"
@@ -22,11 +23,37 @@ constexpr std::uint64_t most_periods_in_int4 = 16;
 // A side that has done nothing still has a weight, in case all are like that.
 constexpr double least_work = 1e-6;
 constexpr std::size_t most_given_up = 256;
+// After the last common one: two are under way, and the group of a third may have been agreed.
+constexpr std::uint64_t steps_in_doubt = 3;
 
 bool has_anchor(const Provenance& member, std::uint64_t fingerprint) {
   return member.has_state && member.tempo &&
          (fingerprint_of(member) == fingerprint ||
           std::ranges::count(member.anchors.kept, fingerprint) > 0);
+}
+
+// Whether each member that lacks this anchor has the present one of a member that has it. If one of
+// two sides is still at that anchor, a repair loses no work.
+bool have_all_sides(std::span<const Provenance> members, std::uint64_t fingerprint) {
+  std::set<std::uint64_t> sides;
+  for (const Provenance& member : members) {
+    if (has_anchor(member, fingerprint)) sides.insert(fingerprint_of(member));
+  }
+  if (sides.contains(fingerprint) && sides.size() <= 2) return false;
+  return std::ranges::all_of(members, [&](const Provenance& one) {
+    return one.has_state && one.tempo && sides.contains(fingerprint_of(one));
+  });
+}
+
+// Each member lists its anchors newest first.
+std::optional<std::uint64_t> newest_anchor(std::span<const Provenance> members,
+                                           const std::function<bool(std::uint64_t)>& suits) {
+  for (const Provenance& member : members) {
+    if (suits(fingerprint_of(member))) return fingerprint_of(member);
+    const auto kept = std::ranges::find_if(member.anchors.kept, suits);
+    if (kept != member.anchors.kept.end()) return *kept;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -53,18 +80,27 @@ std::vector<StepAnchor> CommonAnchors::kept(std::uint32_t fragment) const {
 void CommonAnchors::step_ended(std::uint32_t fragment, StepAnchor anchor,
                                std::span<const Attendee> others, bool is_spoilt) {
   under_way_.erase(anchor.step);
-  if (is_spoilt) spoilt_step_ = std::max(spoilt_step_, anchor.step);
   const std::uint64_t position = anchor.position;
   for (auto& [peer, holder] : holders_) ++holder.missed;
-  for (const Attendee& one : others) hear(one);
+  for (const Attendee& one : others) hear(one, anchor.step);
+  if (is_spoilt || lacks_recent_member(anchor.step))
+    spoilt_step_ = std::max(spoilt_step_, anchor.step);
   keep(parts_[fragment], std::move(anchor), others);
   give_up_old(position);
   drop_unneeded();
 }
 
+// That one may have counted this peer into a group of which this peer has never heard.
+bool CommonAnchors::lacks_recent_member(std::uint64_t step) const {
+  return std::ranges::any_of(holders_, [step](const auto& one) {
+    const std::uint64_t attended = one.second.attended;
+    return attended > 0 && attended < step && step <= attended + steps_in_doubt;
+  });
+}
+
 // A peer that has ended a step with everybody in its view has that step's result (R2).
-void CommonAnchors::hear(const Attendee& attendee) {
-  holders_[attendee.id] = {.is_relayed = attendee.is_relayed};
+void CommonAnchors::hear(const Attendee& attendee, std::uint64_t attended) {
+  holders_[attendee.id] = {.is_relayed = attendee.is_relayed, .attended = attended};
   for (Part& part : parts_) {
     for (Kept& one : part.kept) {
       const std::uint64_t step = one.anchor.step;
@@ -93,11 +129,15 @@ void CommonAnchors::give_up_old(std::uint64_t position) {
     for (Kept& one : part.kept) {
       const std::uint64_t parted = one.anchor.position;
       if (position <= parted + std::clamp(parted, always_merged, never_merged)) continue;
-      for (const PeerId& peer : std::exchange(one.holders, {})) {
-        if (holders_[peer].is_cut_off && given_up_.size() < most_given_up)
-          given_up_.emplace(peer, parted);
-      }
+      give_up(one);
     }
+  }
+}
+
+void CommonAnchors::give_up(Kept& kept) {
+  for (const PeerId& peer : std::exchange(kept.holders, {})) {
+    if (holders_[peer].is_cut_off && given_up_.size() < most_given_up)
+      given_up_.emplace(peer, kept.anchor.position);
   }
 }
 
@@ -163,7 +203,9 @@ void CommonAnchors::drop_unneeded() {
     std::erase_if(part.kept, [](const Kept& one) { return one.holders.empty(); });
     if (part.kept.size() <= AnchorNews::most_kept) continue;
     const auto needless = std::ranges::find_if_not(part.kept, is_awaited);
-    part.kept.erase(needless == part.kept.end() ? part.kept.begin() : needless);
+    const auto dropped = needless == part.kept.end() ? part.kept.begin() : needless;
+    give_up(*dropped);
+    part.kept.erase(dropped);
   }
   std::erase_if(holders_, [this](const auto& one) { return !keeps_any_for(one.first); });
 }
@@ -186,21 +228,35 @@ std::map<PeerId, std::uint64_t> CommonAnchors::take_given_up(std::span<const Pee
   return taken;
 }
 
-// A side weighs as much as it has trained since. Its members share that weight.
+// A side weighs as much as it has trained since. Its members share that weight. Work that two
+// sides have in common, as when only a part of one has merged before, counts for the larger one.
 std::optional<MergeTerms> merge_terms(std::span<const Provenance> members,
                                       std::span<const StepAnchor> own, std::uint32_t fragments) {
-  std::vector<std::uint64_t> candidates = members.front().anchors.kept;
-  candidates.insert(candidates.begin(), fingerprint_of(members.front()));
-  const auto common = std::ranges::find_if(candidates, [&](std::uint64_t fingerprint) {
+  if (own.empty()) return std::nullopt;
+  auto common = newest_anchor(members, [&](std::uint64_t fingerprint) {
     return std::ranges::all_of(members, [&](auto& one) { return has_anchor(one, fingerprint); });
   });
-  if (common == candidates.end()) return std::nullopt;
-  const auto base = std::ranges::find(own, *common, &StepAnchor::fingerprint);
-  if (base == own.end()) return std::nullopt;
+  const bool have_all = common.has_value();
+  if (!have_all) common = newest_anchor(members, std::bind_front(have_all_sides, members));
+  if (!common) return std::nullopt;
   const StepAnchor& present = own.front();
-  const auto side = std::ranges::count(members, present.fingerprint, fingerprint_of);
-  const double work = std::max(present.work - base->work, least_work);
-  const bool is_long = present.step > base->step + most_periods_in_int4 * fragments;
+  const auto base = std::ranges::find(own, *common, &StepAnchor::fingerprint);
+  if (base == own.end()) return MergeTerms{present, 0, Codec::int8, false};
+  const auto side = std::ranges::count_if(members, [&](const Provenance& one) {
+    return fingerprint_of(one) == present.fingerprint && has_anchor(one, *common);
+  });
+  const auto is_in_larger_side = [&](const StepAnchor& anchor) {
+    return std::ranges::any_of(members, [&](const Provenance& one) {
+      return std::pair(one.work, fingerprint_of(one)) >
+                 std::pair(present.work, present.fingerprint) &&
+             fingerprint_of(one) != present.fingerprint && has_anchor(one, anchor.fingerprint);
+    });
+  };
+  const auto since = std::find_if(own.begin(), base, is_in_larger_side);
+  const double work = std::max(present.work - since->work, least_work);
+  // Whoever lacks the base, or is still at it, cannot tell its age.
+  const bool is_long = !have_all || base == own.begin() ||
+                       present.step > base->step + most_periods_in_int4 * fragments;
   return MergeTerms{*base, work / static_cast<double>(side), is_long ? Codec::int8 : Codec::int4};
 }
 

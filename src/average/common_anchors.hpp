@@ -90,12 +90,15 @@ class CommonAnchors {
     bool is_cut_off = false;
     std::uint64_t missed = 0;  // steps since it came or was cut off
     Time missing_since{};
+    std::uint64_t attended = 0;  // its latest step here
   };
 
   void keep(Part& part, StepAnchor anchor, std::span<const Attendee> others);
-  void hear(const Attendee& attendee);
+  void hear(const Attendee& attendee, std::uint64_t step);
+  bool lacks_recent_member(std::uint64_t step) const;
   void add_downloading(const PeerId& peer);
   void give_up_old(std::uint64_t position);
+  void give_up(Kept& kept);
   void forget(const PeerId& peer);
   void drop_unneeded();
 
@@ -111,9 +114,11 @@ struct MergeTerms {
   StepAnchor base;
   double weight = 0;  // of this member's difference from it
   Codec codec = Codec::int4;
+  bool has_base = true;  // otherwise this member only helps with the round, and gets nothing
 };
 
 // All members agree on whether there are any. `own` begins with this member's present anchor.
+// A member that has joined a side later lacks the base, and does not keep the sides from merging.
 std::optional<MergeTerms> merge_terms(std::span<const Provenance> members,
                                       std::span<const StepAnchor> own, std::uint32_t fragments);
 

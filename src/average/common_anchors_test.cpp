@@ -57,6 +57,15 @@ TEST_F(CommonAnchorsTest, AStepThatWentWrongElsewhereKeepsItsAnchor) {
   EXPECT_EQ(kept(), (Fingerprints{2, 1}));
 }
 
+TEST_F(CommonAnchorsTest, AStepWithoutARecentMemberMayHaveGoneOtherwiseThere) {
+  healthy_step();
+  links.silent = {other};
+  steps_alone(20);
+  const std::uint64_t spoilt = anchors.step_begins(++step, 0).spoilt_step;
+  EXPECT_GE(spoilt, 3U) << "two steps can be under way";
+  EXPECT_LT(spoilt, 10U) << "or the others would keep an anchor more for all of an outage";
+}
+
 TEST_F(CommonAnchorsTest, AKilledPeerIsSoonForgotten) {
   healthy_step();
   steps_alone(20);
@@ -82,6 +91,8 @@ TEST(MergeTerms, ASideWeighsItsWorkSinceTheNewestCommonAnchor) {
   EXPECT_EQ(terms.weight, 350);
   members[2].anchors.kept = {5};
   EXPECT_FALSE(merge_terms(members, own, 1));
+  members[2].sketch = members[0].sketch;
+  EXPECT_FALSE(merge_terms(members, {}, 1)) << "as on a grid";
 }
 
 }  // namespace

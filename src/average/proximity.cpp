@@ -48,18 +48,28 @@ void Proximity::see(std::span<const PeerId> linked, Time now) {
                 [&](const auto& one) { return now - one.second.linked_at > remembered_for; });
 }
 
-std::optional<Proximity::Probe> Proximity::next(Time now) const {
+std::optional<Proximity::Probe> Proximity::next(Time now) {
   std::optional<Probe> probe;
   for (const auto& [peer, one] : peers_) {
-    if (!is_linked(one) || one.due > now) continue;
+    if (!is_linked(one) || one.due > now || one.is_asked) continue;
+    if (one.stage > 0 && asks_for_bytes_) continue;
     now = one.due;
     probe = {peer, one.stage};
   }
+  if (probe) peers_[probe->peer].is_asked = true;
+  if (probe && probe->stage > 0) asks_for_bytes_ = true;
   return probe;
 }
 
-void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, Time now) {
+Proximity::Distance& Proximity::end(const Probe& probe) {
+  if (probe.stage > 0) asks_for_bytes_ = false;
   Distance& one = peers_[probe.peer];
+  one.is_asked = false;
+  return one;
+}
+
+void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, Time now) {
+  Distance& one = end(probe);
   one.name = name;
   if (took <= quick_answer && probe_sizes.at(one.stage) < largest_probe_) {
     one = {.stage = one.stage + 1, .name = name, .due = one.due, .linked_at = one.linked_at};
@@ -70,7 +80,7 @@ void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, 
 }
 
 void Proximity::failed(const Probe& probe, Time now) {
-  Distance& one = peers_[probe.peer];
+  Distance& one = end(probe);
   one.due = now + pause_after(least_tries + one.failures++);
 }
 

@@ -42,8 +42,9 @@ class Proximity {
 
   // The trainers that are connected now.
   void see(std::span<const PeerId> linked, Time now);
-  // The probe that has been due for longest.
-  std::optional<Probe> next(Time now) const;
+  // The probe that has been due for longest. It is then under way until it is answered or has
+  // failed. Empty probes may be so together, but larger ones would delay each other.
+  std::optional<Probe> next(Time now);
   void answered(const Probe& probe, std::uint32_t name, Duration took, Time now);
   void failed(const Probe& probe, Time now);
 
@@ -60,15 +61,18 @@ class Proximity {
     std::uint32_t name = 0;
     Time due{};
     Time linked_at{};
+    bool is_asked = false;
   };
 
   bool is_linked(const Distance& one) const { return one.linked_at == seen_at_; }
+  Distance& end(const Probe& probe);
   std::optional<Duration> radius() const;
 
   std::uint32_t name_;
   std::size_t largest_probe_;
   std::map<PeerId, Distance> peers_;
   Time seen_at_{};
+  bool asks_for_bytes_ = false;
 };
 
 Neighbors short_names_of(std::span<const PeerId> peers);

@@ -58,6 +58,20 @@ TEST(Proximity, EqualLinksMakeNoSite) {
   EXPECT_EQ(neighbors_among({{20ms, 1e6}, {200ms, 1e6}}), Numbers{});
 }
 
+TEST(Proximity, AFarPeerHoldsUpNoProbeAndLargeProbesTakeTurns) {
+  Proximity proximity;
+  const std::vector peers{numbered_peer(0), numbered_peer(1), numbered_peer(2)};
+  const Time now{1s};
+  proximity.see(peers, now);
+  std::vector<Proximity::Probe> probes;
+  while (probes.size() < 3) probes.push_back(proximity.next(now).value());
+  EXPECT_FALSE(proximity.next(now));
+  proximity.answered(probes[0], 0, 100us, now);
+  proximity.answered(probes[1], 0, 100us, now);
+  EXPECT_EQ(proximity.next(now).value().stage, 1U);
+  EXPECT_FALSE(proximity.next(now));
+}
+
 TEST(Proximity, ALimitedLinkOrATinyModelGetsOnlyEmptyProbes) {
   EXPECT_EQ(Proximity::largest_probe(1e6, 0), Proximity::probe_sizes.back());
   EXPECT_EQ(Proximity::largest_probe(1e3, 0), 0U);

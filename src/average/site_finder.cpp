@@ -10,7 +10,7 @@ namespace moshpit {
 namespace {
 
 constexpr Duration between_looks = std::chrono::milliseconds(100);
-// A peer that takes longer is asked again later, and the others' probes go on.
+// A peer that takes longer is asked again later.
 constexpr Duration longest_probe = std::chrono::seconds(2);
 
 std::uint32_t hash_of_site(const std::string& name) {
@@ -59,10 +59,13 @@ Task<> SiteFinder::keep_probing() {
   Loop& loop = network_.loop();
   while (true) {
     proximity_.see(linked_trainers(), loop.now());
-    const auto probe = proximity_.next(loop.now());
-    if (probe) co_await send(*probe);
-    if (!probe) co_await loop.sleep_for(between_looks);
+    send_due_probes();
+    co_await loop.sleep_for(between_looks);
   }
+}
+
+void SiteFinder::send_due_probes() {
+  while (const auto probe = proximity_.next(network_.loop().now())) tasks_.spawn(send(*probe));
 }
 
 Task<> SiteFinder::send(Proximity::Probe probe) {
@@ -74,9 +77,13 @@ Task<> SiteFinder::send(Proximity::Probe probe) {
   const auto answer =
       co_await network_.ask(contact, Protocol::proximity, std::move(question), deadline);
   const std::size_t size = std::max(sizeof(name_), Proximity::probe_sizes[probe.stage]);
-  if (!answer || answer->size() != size) co_return proximity_.failed(probe, loop.now());
-  proximity_.answered(probe, read_little_endian<std::uint32_t>(*answer),
-                      loop.this_instant() - began, loop.now());
+  if (!answer || answer->size() != size) {
+    proximity_.failed(probe, loop.now());
+  } else {
+    proximity_.answered(probe, read_little_endian<std::uint32_t>(*answer),
+                        loop.this_instant() - began, loop.now());
+  }
+  send_due_probes();
 }
 
 }  // namespace moshpit

@@ -31,6 +31,7 @@ class SiteFinder final : public Service {
 
  private:
   Task<> keep_probing();
+  void send_due_probes();
   Task<> send(Proximity::Probe probe);
   std::vector<PeerId> linked_trainers() const;
 

@@ -176,14 +176,15 @@ void Matchmaking::hear(const PeerId& from, const RoundLate& late) {
 // --- the kept group ---
 
 Task<std::optional<Group>> Matchmaking::renew_group(RoundTime time, RenewalTerms terms,
-                                                    std::function<Time()> latest_chunk) {
+                                                    std::function<Time()> latest_chunk,
+                                                    Duration queue) {
   std::vector<PeerId> linked;
   for (const Contact& peer : network_.connected_peers()) {
     if (!network_.is_observer(peer.id)) linked.push_back(peer.id);
   }
   const Time began = now();
   // Members that have renewed must not take this peer for silent (reduce/limits.cpp).
-  const Duration patience = least_patience + 2 * network_.usual_round_trip();
+  const Duration patience = least_patience + 2 * network_.usual_round_trip() + queue;
   kept_.begin(time, network_.self(), std::move(terms), std::move(linked));
   follow_kept();
   while (kept_.is_waiting()) {

@@ -40,8 +40,9 @@ class Matchmaking final : public Service {
 
   // Tries to renew the kept group. If that gives nothing, call find_group() for the same time.
   // Terms queue behind the previous round's chunks, so their deadline counts from the latest one.
+  // They may wait for `queue` behind those between other peers.
   Task<std::optional<Group>> renew_group(RoundTime time, RenewalTerms terms,
-                                         std::function<Time()> latest_chunk);
+                                         std::function<Time()> latest_chunk, Duration queue);
   // Until another member of the kept group has begun this step, however long that takes.
   Task<> await_member_in(std::uint64_t step);
   KeptGroup& kept() { return kept_; }

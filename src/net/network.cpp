@@ -164,6 +164,9 @@ Duration Network::patience(const PeerId& peer) const { return state_->patience(p
 std::optional<Duration> Network::round_trip(const PeerId& peer) const {
   return state_->round_trip(peer);
 }
+Duration Network::shortest_round_trip(const PeerId& peer) const {
+  return state_->shortest_round_trip(peer);
+}
 Duration Network::usual_round_trip() const { return state_->usual_round_trip(); }
 Network::Counters Network::counters() const { return state_->counters(); }
 

@@ -201,6 +201,8 @@ class Network {
   Duration patience(const PeerId& peer) const;
   // The smoothed round trip itself; nothing if never measured.
   std::optional<Duration> round_trip(const PeerId& peer) const;
+  // Without the queues, or 0.
+  Duration shortest_round_trip(const PeerId& peer) const;
   // The median over all connected peers that were measured; 0 if none was.
   Duration usual_round_trip() const;
 

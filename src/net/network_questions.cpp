@@ -128,6 +128,11 @@ std::optional<Duration> Network::State::round_trip(const PeerId& peer) const {
   return known == round_trips_.end() ? std::nullopt : known->second.mean();
 }
 
+Duration Network::State::shortest_round_trip(const PeerId& peer) const {
+  const auto known = round_trips_.find(peer);
+  return known == round_trips_.end() ? Duration{0} : known->second.shortest().value_or(Duration{0});
+}
+
 // The median, so that one peer that stood still for a while holds nobody up.
 Duration Network::State::usual_round_trip() const {
   std::vector<Duration> measured;

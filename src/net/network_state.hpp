@@ -63,6 +63,7 @@ class Network::State final : public Conversation::Owner {
   bool has_a_double() const;
   std::vector<Contact> connected_peers() const;
   std::optional<Duration> round_trip(const PeerId& peer) const override;
+  Duration shortest_round_trip(const PeerId& peer) const;
   Duration usual_round_trip() const;
   Duration patience(const PeerId& peer) const;
   Counters counters() const;

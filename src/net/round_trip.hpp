@@ -25,6 +25,7 @@ class RoundTrip {
 
   void add(Duration sample) {
     sample = std::max(sample, Duration(0));
+    shortest_ = std::min(shortest_.value_or(sample), sample);
     if (!mean_) {
       mean_ = sample;
       deviation_ = sample / 2;
@@ -37,6 +38,7 @@ class RoundTrip {
 
   // Nothing if never measured.
   std::optional<Duration> mean() const { return mean_; }
+  std::optional<Duration> shortest() const { return shortest_; }
 
   Duration patience() const {
     if (!mean_) return patience_unmeasured;
@@ -46,6 +48,7 @@ class RoundTrip {
 
  private:
   std::optional<Duration> mean_;
+  std::optional<Duration> shortest_;
   Duration deviation_{0};
 };
 

@@ -51,8 +51,7 @@ class Link {
   // Bytes taken by send() and not yet handed to the system.
   virtual std::size_t backlog() const = 0;
 
-  // Bytes taken by send() that the other side's system has not acknowledged. The simulated world
-  // does not tell.
+  // Bytes taken by send() that the other side's system has not acknowledged.
   virtual std::optional<std::size_t> on_its_way() { return std::nullopt; }
 
   // Whether the other side's system acknowledges what is sent. It does so also for a process that

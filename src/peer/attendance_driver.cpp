@@ -32,7 +32,8 @@ AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averag
       server_(
           network, layout_,
           [this](const PeerId& says, RoundTime time) { slow_members_.hear(says, time); },
-          [this](const PeerId& peer) { return reunion_.keeps_anchor_for(peer); }),
+          [this](const PeerId& peer) { return reunion_.keeps_anchor_for(peer); },
+          [this] { return replayer_ ? &replayer_->replay() : nullptr; }),
       attendance_(plan),
       idle_(network.loop()) {}
 
@@ -90,6 +91,7 @@ void AttendanceDriver::leave_rounds() {
 }
 
 Reunion::Step AttendanceDriver::step_begins(const StepRequest& request, Admission& admission) {
+  if (server_.has_visitors()) averager_.expect_queue();
   Reunion::Step step = reunion_.step_begins(request);
   if (request.submission->change.empty()) return step;
   const std::vector<PeerId> neighbors = sites_.proximity().neighbors();
@@ -109,6 +111,7 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
   }
   if (is_site_worth(cadence_for(review.provenance.tempo->costs).period_in_steps()))
     slow_members_ = {};
+  if (reunion_.take_missed_merge()) attendance_.missed_merge();
   const Attendance::Duties duties =
       attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
   if (duties.shares_result && !admission.was_repaired()) {
@@ -201,7 +204,8 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
   const bool trusts_base = averager_.grid().dimensions() > 1 &&
                            attendance_.footing().is_of_a_grid() && server_.log().has_replica();
   Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), trusts_base,
-                      position_, reunion_.can_merge()};
+                      position_, reunion_.can_merge() && !attendance_.has_missed_merge()};
+  if (attendance_.has_missed_merge()) stand_aside();
   Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start));
   std::optional<RunState> state;
   const bool is_near = co_await come_near(replayer);
@@ -210,12 +214,14 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
     if (is_level) downloaded_ = replayer.replay().progress(now());
     if (is_level) state = replayer.replay().take();
   }
+  bytes_of_weights_ += replayer.replay().bytes_of_weights();
   replayer_.reset();
   co_return state;
 }
 
 Task<bool> AttendanceDriver::keep_donor(Replayer& replayer) {
-  attendance_.seek_donor(replayer.replay().waits_for_donor(), now());
+  attendance_.seek_donor(replayer.replay().waits_for_donor() || attendance_.has_missed_merge(),
+                         now());
   while (true) {
     const bool has_donor = co_await replayer.find_donor();
     const bool is_awaited = averager_.steps_before_awaited() < averager_.newest_step();

@@ -39,6 +39,7 @@ class AttendanceDriver {
                   Review& review);
 
   std::optional<DownloadProgress> download_progress() const;
+  std::uint64_t bytes_of_weights() const { return bytes_of_weights_; }  // in its replays
   // Whether a peer outside the rounds may be about to ask for the run's final state.
   bool expects_late_peer() const;
 
@@ -73,6 +74,7 @@ class AttendanceDriver {
   std::optional<Replayer> replayer_;
   std::optional<Follower> follower_;
   std::optional<DownloadProgress> downloaded_;
+  std::uint64_t bytes_of_weights_ = 0;
   std::uint64_t position_ = 0;  // this peer's, at its latest request
   Event idle_;                  // set when the last step under way has left
 };

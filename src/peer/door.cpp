@@ -319,6 +319,7 @@ Snapshot Peer::Door::snapshot() {
     snapshot.waiting_for = participant.averager().explain();
     snapshot.bytes_sent = network.counters().bytes_sent;
     snapshot.bytes_received = network.counters().bytes_received;
+    snapshot.model_bytes_received = participant.model_bytes_received();
     snapshot.download = participant.download_progress();
     snapshot.serves_late_peer = participant.serves_late_peer();
     return snapshot;

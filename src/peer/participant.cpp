@@ -140,6 +140,7 @@ Task<Result<RunState>> Participant::fetch_state(Time deadline, OwnState* own) {
 }
 
 Result<RunState> Participant::take_state() {
+  model_bytes_received_ += catch_up_->download().progress().bytes_received;
   RunState state = catch_up_->take();
   if (attendance_) attendance_->reunion().state_downloaded();
   averager_->learn_clock(state.step);
@@ -291,6 +292,7 @@ Task<RoundReport> Participant::repair(Admission& admission, const Reunion::Step&
   const Group group = *admission.group_for_state();
   WeightedVector state = admission.state_to_give(state_length);
   auto report = co_await averager_->average_state_in(group, state);
+  if (admission.repairs_replicas()) model_bytes_received_ += report.bytes_received;
   admission.state_averaged(report, std::move(state.values));
   co_return report;
 }

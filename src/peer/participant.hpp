@@ -55,6 +55,10 @@ class Participant {
   Task<Result<RunState>> download_state(Time deadline, OwnState* own = nullptr);
   // Of the last or present download_state(); nothing if that brought nothing.
   std::optional<DownloadProgress> download_progress() const;
+  // As Snapshot's.
+  std::uint64_t model_bytes_received() const {
+    return model_bytes_received_ + (attendance_ ? attendance_->bytes_of_weights() : 0);
+  }
   // What a download that was given up has left here, which may be as large as the model: it is for
   // the caller's thread to free. Requires: none is under way.
   std::optional<Download> take_unfinished_download();
@@ -142,6 +146,7 @@ class Participant {
   KademliaDirectory directory_;
   PieceRelay relay_{network_.loop()};
   Donor donor_;
+  std::uint64_t model_bytes_received_ = 0;
   std::optional<CatchUp> catch_up_;  // the last or present one
   std::optional<RunPlan> plan_;
   std::optional<Averager> averager_;

@@ -47,6 +47,7 @@ Task<std::optional<RoundReport>> Reunion::merge(const Step& step, Admission& adm
   AnchorMerge own{*admission.group_for_state(), *terms, step.anchors.front().values,
                   tensor_starts_of_changes(plan_).at(step.fragment)};
   auto merged = co_await merge_anchors(averager_, network_.loop(), std::move(own));
+  if (!terms->has_base) has_missed_merge_ = true;
   if (merged.anchor.empty()) co_return std::move(merged.report);
   admission.anchors_merged(std::move(merged.anchor),
                            terms->base.work + total_weight_of(merged.report.chunks.front()));

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "average/admission.hpp"
@@ -39,6 +40,8 @@ class Reunion {
   void state_downloaded();
   void replace(const Values& part, const Values& copy) { anchors_.replace(part, copy); }
 
+  // Once after each merge whose base this peer has lacked.
+  bool take_missed_merge() { return std::exchange(has_missed_merge_, false); }
   bool can_merge() const { return anchors_.keeps_any(); }
   bool keeps_anchor_for(const PeerId& peer) const { return anchors_.keeps_any_for(peer); }
 
@@ -54,6 +57,7 @@ class Reunion {
   const Donor& donor_;
   const RunPlan& plan_;
   CommonAnchors anchors_;
+  bool has_missed_merge_ = false;
 };
 
 }  // namespace moshpit

@@ -67,6 +67,14 @@ Task<> measure_open_port(Network& network, MeasuredBandwidth& bandwidth, Group g
   bandwidth.learn(up, down.bytes_per_second() > 0 ? down : up);
 }
 
+double best_claim_of_others(const Group& group) {
+  std::uint64_t best = 0;
+  for (std::size_t member = 0; member < group.bandwidths.size(); ++member) {
+    if (member != group.self) best = std::max(best, group.bandwidths[member]);
+  }
+  return static_cast<double>(best);
+}
+
 // False if the round measures this peer as one without relayed members would.
 bool learn_beside_relays(Network& network, TaskGroup& tasks, MeasuredBandwidth& bandwidth,
                          const Group& group, const RoundTraffic& traffic) {
@@ -180,6 +188,7 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   const bool compares = group.members[group.self].is_host() && round->reducer().finished();
   const bool is_mixed = learn_beside_relays(network_, tasks_, bandwidth_, group, traffic);
   if (!is_mixed) bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
+  if (!is_mixed) small_rounds_.learn(round->start(), best_claim_of_others(group));
   if (round->reducer().finished()) go_on_answering(std::move(round));
   co_return report;
 }

@@ -22,6 +22,7 @@
 #include "reduce/early_frames.hpp"
 #include "reduce/limits.hpp"
 #include "reduce/measured_bandwidth.hpp"
+#include "reduce/small_round_rate.hpp"
 #include "reduce/spare_vectors.hpp"
 #include "reduce/weighted_vector.hpp"
 #include "wire/group.hpp"
@@ -48,6 +49,9 @@ class AllReduce final : public Service {
   void expect_overlap() { overlaps_ = true; }
   // When a running round last received a chunk, if rounds may overlap.
   Time latest_chunk() const { return latest_chunk_; }
+  void expect_queue() { busy_times_.expect_queue(); }
+  // For which a message may wait behind the rounds' chunks. A round grants twice as much silence.
+  Duration longest_queue() const { return overlaps_ ? busy_times_.longest_queue() : Duration{0}; }
 
   // The limits for a group and a vector of this size: from measured round trips and rates.
   RoundLimits limits(const Group& group, std::size_t elements) const;
@@ -61,7 +65,11 @@ class AllReduce final : public Service {
   void declined(const RoundId& round, const PeerId& member);
 
   // Of this peer's line, in bytes a second, as its rounds have shown it; 0: not known yet.
-  double bandwidth() const { return bandwidth_.bytes_per_second(); }
+  double measured_bandwidth() const { return bandwidth_.bytes_per_second(); }
+  // What it claims in its groups. Without a measurement that may be too little.
+  double bandwidth() const {
+    return measured_bandwidth() > 0 ? measured_bandwidth() : small_rounds_.bytes_per_second();
+  }
 
   // Frames of rounds that this peer has not started that it keeps at the moment.
   std::size_t early_frames() const { return early_.count(); }
@@ -100,6 +108,7 @@ class AllReduce final : public Service {
   Goodput goodput_;
   BusyTimes busy_times_;
   MeasuredBandwidth bandwidth_;
+  SmallRoundRate small_rounds_;
   EarlyFrames early_;
   Event early_came_;
   std::deque<std::pair<RoundId, PeerId>> early_declined_;  // the latest, of rounds to come

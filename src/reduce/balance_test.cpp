@@ -66,6 +66,15 @@ std::vector<double> one_slow(std::size_t members) {
   return lines;
 }
 
+TEST(Balance, SharesFollowTheLinesInSmallRoundsToo) {
+  constexpr std::size_t elements = 1U << 14U;
+  const auto unequal = rounds_over_optimum({10e6, 10e6, 1e5, 10e6, 10e6, 10e6}, elements, 10);
+  EXPECT_GT(unequal.front(), 1.5) << "equal shares, while nothing is known";
+  EXPECT_LT(unequal.back(), 1.3);
+  const auto equal = rounds_over_optimum(std::vector(6, 1e5), elements, 10);
+  EXPECT_LT(equal.back(), 1.05 * equal.front());
+}
+
 TEST(Balance, AMemberWithATenthOfTheBandwidthHoldsNobodyUpAfterThreeRounds) {
   for (const std::size_t members : {4u, 8u, 16u}) {
     const auto ratios = rounds_over_optimum(one_slow(members), 1u << 19, 4);

@@ -63,11 +63,18 @@ std::size_t send_window(std::size_t members, double chunk_bytes);
 class BusyTimes {
  public:
   Duration longest() const { return std::ranges::max(times_); }
+  Duration longest_queue() const;
+  // Other traffic is filling the queues.
+  void expect_queue() {
+    times_[rounds_ % times_.size()] = std::max(times_[rounds_ % times_.size()], unknown);
+  }
   void learn(const RoundReport& round, const RoundLimits& limits);
 
  private:
   // The first rounds fill queues of which nothing is known yet.
-  std::array<Duration, 8> times_{std::chrono::seconds(1)};
+  static constexpr Duration unknown = std::chrono::seconds(1);
+
+  std::array<Duration, 8> times_{unknown};
   std::size_t rounds_ = 0;
 };
 

@@ -23,7 +23,11 @@ class PeakRate {
   // `burst`: the bytes of frames that may end together.
   explicit PeakRate(Time start, std::uint64_t burst = 0, Duration round_trip = {})
       : short_(start, std::max(shortest, burst), window),
-        long_(start, std::max(shortest, 2 * burst), std::max(window, round_trips * round_trip)) {}
+        long_(start, std::max(shortest, 2 * burst), window_for(round_trip)) {}
+
+  static Duration window_for(Duration round_trip) {
+    return std::max(window, round_trips * round_trip);
+  }
 
   // What has passed so far, in whatever time, says nothing.
   void restart(std::uint64_t total, Time now) {

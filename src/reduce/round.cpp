@@ -69,6 +69,7 @@ Task<> Round::run() {
   for (std::size_t member = 0; member < group_.size(); ++member) {
     if (member != group_.self) senders_.spawn(send_to(member));
   }
+  senders_.spawn(look_at_start());
   changed();
   while (!reducer_.settled()) {
     const Time next = due();
@@ -82,6 +83,12 @@ Task<> Round::run() {
     changed();
   }
   co_await flush();
+}
+
+Task<> Round::look_at_start() {
+  const Time end = traffic_.end_of_window();
+  co_await network_.loop().sleep_until(end);
+  if (!reducer_.settled()) traffic_.look_at_start();
 }
 
 Task<> Round::send_to(std::size_t to) {

@@ -27,6 +27,9 @@ class Round {
   const RoundId& id() const { return group_.id; }
   const Reducer& reducer() const { return reducer_; }
   const RoundTraffic& traffic() const { return traffic_; }
+  RoundStart start() const {
+    return traffic_.start(reducer_.chunk_count() * reducer_.chunk_bytes());
+  }
   bool has_no_members_besides(const Group& others) const;
 
   // Until the round is settled; at most plan.limits.round.
@@ -52,6 +55,7 @@ class Round {
   // One a member: brings it its frames, with a window of them in flight.
   Task<> send_to(std::size_t to);
   Task<> connect(std::size_t to);
+  Task<> look_at_start();
   bool send_next(std::size_t to);
   bool send(std::size_t to, Frame frame);
   std::uint64_t bytes_at_once() const;

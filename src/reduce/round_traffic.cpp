@@ -19,18 +19,54 @@ Duration longest_round_trip(const Network& network, const Group& group) {
   return longest;
 }
 
+// A queue must not lengthen it, because that queue is what it is to show.
+Duration first_window(const Network& network, const Group& group) {
+  Duration longest{0};
+  for (const Contact& member : group.members)
+    longest = std::max(longest, network.shortest_round_trip(member.id));
+  return PeakRate::window_for(longest);
+}
+
 }  // namespace
 
 RoundTraffic::RoundTraffic(Network& network, const Group& group, std::uint64_t burst)
     : network_(network),
       group_(group),
       start_(network.loop().now()),
+      window_(first_window(network, group)),
       lines_(group.size()),
       up_(start_, on_the_wire(burst), longest_round_trip(network, group)),
       down_(start_, on_the_wire(burst), longest_round_trip(network, group)) {}
 
 void RoundTraffic::begin(std::uint64_t chunk_bytes_received) {
   down_.restart(on_the_wire(chunk_bytes_received), start_);
+  arrived_before_ = network_.counters().bytes_sent - waiting();
+}
+
+std::uint64_t RoundTraffic::waiting() const {
+  std::uint64_t bytes = 0;
+  for (const Contact& peer : network_.connected_peers())
+    bytes += network_.on_its_way(peer.id).value_or(network_.backlog(peer.id));
+  return bytes;
+}
+
+// It counts all frames, because downloads and the previous round share the line.
+void RoundTraffic::look_at_start() {
+  const std::uint64_t left = waiting();
+  const auto arrived =
+      static_cast<std::int64_t>(network_.counters().bytes_sent - left - arrived_before_);
+  after_window_ = {.arrived = static_cast<double>(std::max<std::int64_t>(arrived, 0)),
+                   .waiting = static_cast<double>(left),
+                   .window = network_.loop().now() - start_};
+}
+
+RoundStart RoundTraffic::start(std::uint64_t vector_bytes) const {
+  double sent = 0;
+  for (const Line& line : lines_) sent += static_cast<double>(line.sent);
+  const RoundStart seen = after_window_.value_or(RoundStart{.arrived = sent, .window = window_});
+  const double weight = network_.bulk_weight();
+  return {weight * static_cast<double>(vector_bytes), weight * seen.arrived, weight * seen.waiting,
+          seen.window};
 }
 
 void RoundTraffic::drained(std::size_t to, std::size_t window) {

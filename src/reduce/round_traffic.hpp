@@ -10,6 +10,7 @@
 #include "moshpit/report.hpp"
 #include "net/network.hpp"
 #include "reduce/measured_bandwidth.hpp"
+#include "reduce/small_round_rate.hpp"
 #include "wire/group.hpp"
 
 namespace moshpit {
@@ -21,6 +22,9 @@ class RoundTraffic {
 
   // The round begins here. What came before has waited for it, and says nothing of the line.
   void begin(std::uint64_t chunk_bytes_received);
+  // When look_at_start() is due.
+  Time end_of_window() const { return start_ + window_; }
+  void look_at_start();
   // Handed to the link.
   void sent(std::size_t to, std::size_t bytes) { lines_[to].sent += bytes; }
   // At most so many bytes wait on the link now.
@@ -41,6 +45,8 @@ class RoundTraffic {
 
   // What so many bytes are on the line.
   std::uint64_t on_the_wire(std::uint64_t bytes) const;
+  // A round that has ended within the window has left nothing waiting.
+  RoundStart start(std::uint64_t vector_bytes) const;
   const PeakRate& up() const { return up_; }
   const PeakRate& down() const { return down_; }
   // In bytes a second, if all links were as fast as the relayed ones; 0 if those brought no
@@ -49,6 +55,7 @@ class RoundTraffic {
 
  private:
   void measure_up();
+  std::uint64_t waiting() const;
 
   struct Line {
     std::uint64_t sent = 0;
@@ -65,6 +72,9 @@ class RoundTraffic {
   Network& network_;
   const Group& group_;
   Time start_;
+  Duration window_;
+  std::uint64_t arrived_before_ = 0;  // of all that this peer had sent when the round began
+  std::optional<RoundStart> after_window_;
   std::vector<Line> lines_;  // one a member
   PeakRate up_;
   PeakRate down_;

@@ -155,34 +155,33 @@ Task<> CatchUp::ask_offers(Contact donor) {
   told_.emplace_back(donor.id, *offers);
 }
 
-Task<> CatchUp::ask(Download::Question question, Contact donor, bool insists) {
-  Bytes bytes =
-      encode(question.piece ? TrainQuestion(PieceQuestion{question.state, *question.piece, insists})
-                            : TrainQuestion(ManifestQuestion{question.state, question.first}));
+Task<> CatchUp::ask_manifest(Download::Question question, Contact donor) {
+  Bytes bytes = encode(TrainQuestion(ManifestQuestion{question.state, question.first}));
   const Time limit = network_.loop().now() + longest_queue;
   auto answer = co_await network_.ask(donor, Protocol::train, std::move(bytes), limit);
+  hear(question, std::move(answer));
+}
+
+Task<> CatchUp::ask_piece(Download::Question question, Contact donor) {
+  PieceFetcher::Request request{std::move(donor), network_.loop().now() + longest_queue};
+  request.question = [question](bool insists) {
+    return encode(TrainQuestion(PieceQuestion{question.state, *question.piece, insists}));
+  };
+  request.take_passed_on = [this, question](Bytes piece) {
+    return download_.passed_on(question, std::move(piece), network_.loop().now());
+  };
+  auto answer = co_await fetcher_.fetch(std::move(request));
+  answer ? hear(question, *std::move(answer)) : go_on();
+}
+
+void CatchUp::hear(const Download::Question& question, Result<Bytes> answer) {
   const Time now = network_.loop().now();
-  if (auto referral =
-          answer && question.piece && !insists ? decode_referral(*answer) : std::nullopt) {
-    questions_.spawn(follow_referral(question, donor, std::move(referral->peer)));
-  } else if (answer) {
+  if (answer) {
     download_.answered(question, *std::move(answer), now);
   } else {
     download_.failed(question, now);
   }
   go_on();
-}
-
-Task<> CatchUp::follow_referral(Download::Question question, Contact donor, Contact fellow) {
-  if (!unhelpful_.contains(fellow.id)) {
-    Bytes bytes = encode(TrainQuestion(PieceQuestion{question.state, *question.piece, true}));
-    const Time limit = network_.loop().now() + 2 * PieceRelay::longest_wait;
-    auto answer = co_await network_.ask(fellow, Protocol::train, std::move(bytes), limit);
-    if (answer && download_.passed_on(question, *std::move(answer), network_.loop().now()))
-      co_return go_on();
-    unhelpful_.insert(fellow.id);
-  }
-  co_await ask(question, donor, true);
 }
 
 Task<> CatchUp::watch() {
@@ -203,7 +202,8 @@ void CatchUp::go_on() {
   if (download_.complete()) return complete_.set();
   if (network_.loop().now() >= deadline_) return;  // nobody waits for it
   for (const Download::Question& question : download_.questions(network_.loop().now())) {
-    questions_.spawn(ask(question, contacts_.at(question.donor)));
+    const Contact& donor = contacts_.at(question.donor);
+    questions_.spawn(question.piece ? ask_piece(question, donor) : ask_manifest(question, donor));
   }
 }
 

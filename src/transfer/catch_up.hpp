@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +19,7 @@
 #include "net/network.hpp"
 #include "transfer/download.hpp"
 #include "transfer/piece_relay.hpp"
+#include "transfer/referrals.hpp"
 #include "wire/train_messages.hpp"
 
 namespace moshpit {
@@ -62,8 +62,9 @@ class CatchUp {
   Task<> look_for_donors();
   Task<> survey();
   Task<> ask_offers(Contact donor);
-  Task<> ask(Download::Question question, Contact donor, bool insists = false);
-  Task<> follow_referral(Download::Question question, Contact donor, Contact fellow);
+  Task<> ask_manifest(Download::Question question, Contact donor);
+  Task<> ask_piece(Download::Question question, Contact donor);
+  void hear(const Download::Question& question, Result<Bytes> answer);
   Task<> watch();
   std::vector<Contact> donors_in(std::vector<Record> records) const;
   void go_on();
@@ -75,7 +76,7 @@ class CatchUp {
   std::map<PeerId, Contact> contacts_;
   std::vector<std::pair<PeerId, StateOffers>> told_;  // in the survey under way
   PieceRelay* relay_;
-  std::set<PeerId> unhelpful_;  // late peers that have not passed a piece on
+  PieceFetcher fetcher_{network_, Protocol::train};
   Time deadline_;
   Event complete_;
   TaskGroup questions_;

@@ -46,8 +46,6 @@ constexpr Duration state_rests = 1s;
 
 // A state that nobody has asked for during this time is not being downloaded any more.
 constexpr Duration download_rests = 3s;
-// A peer that is served at the speed of the link asks again within this time.
-constexpr Duration between_pieces = 1s;
 
 StateOffer offer_of(const RunState& state, std::uint64_t elements, const Digest& name) {
   return {state.step, elements, name, state.work, state.position};
@@ -301,7 +299,6 @@ Bytes Donor::manifest(const ManifestQuestion& question, const PeerId& taker) {
   return state ? encode(StateManifest{state->content.digests_from(question.first)}) : Bytes();
 }
 
-// A donor with an idle link gives the piece itself, so nobody stays behind a slow peer for long.
 Task<Bytes> Donor::piece_or_referral(Contact to, PieceQuestion question) {
   if (!has(question, to.id)) {
     const Place place(waiting_, to.id);
@@ -309,20 +306,11 @@ Task<Bytes> Donor::piece_or_referral(Contact to, PieceQuestion question) {
     auto passed_on = co_await source_(question);
     co_return std::move(passed_on);
   }
-  const auto before = find(question.state, to.id)->chains.join(question.piece, to);
-  if (before && !question.insists && network_.connected(before->id) && is_busy_beside(to.id))
-    co_return encode(Referral{*before});
-  served_at_[to.id] = network_.loop().now();
+  PieceChains& chains = find(question.state, to.id)->chains;
+  if (const auto referral = refer(network_, chains, question.piece, to, question.insists))
+    co_return encode(*referral);
   auto bytes = co_await piece(to.id, question);
   co_return std::move(bytes);
-}
-
-bool Donor::is_busy_beside(const PeerId& asker) {
-  return std::ranges::any_of(served_at_, [&](const auto& one) {
-    const auto& [peer, served] = one;
-    const bool is_on_its_way = network_.on_its_way(peer).value_or(0) > smallest_state_piece / 2;
-    return peer != asker && (is_on_its_way || network_.loop().now() < served + between_pieces);
-  });
 }
 
 // The state may be let go of while the piece waits.

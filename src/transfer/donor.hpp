@@ -19,7 +19,7 @@
 #include "moshpit/peer.hpp"
 #include "net/network.hpp"
 #include "transfer/hashed_state.hpp"
-#include "transfer/piece_chains.hpp"
+#include "transfer/referrals.hpp"
 #include "transfer/turn.hpp"
 #include "wire/train_messages.hpp"
 
@@ -88,7 +88,7 @@ class Donor final : public Service {
   Task<Bytes> answer(Contact from, Bytes question) override;
   Task<Bytes> answer_watcher(PeerId from, Bytes question) override;  // only with the plan
   void hear(const PeerId&, Bytes) override {}
-  void disconnected(const PeerId& peer, LinkEnd) override { served_at_.erase(peer); }
+  void disconnected(const PeerId&, LinkEnd) override {}
 
  private:
   struct State {
@@ -118,7 +118,6 @@ class Donor final : public Service {
   Bytes manifest(const ManifestQuestion& question, const PeerId& taker);
   Task<Bytes> piece_or_referral(Contact to, PieceQuestion question);
   Task<Bytes> piece(PeerId to, PieceQuestion question);
-  bool is_busy_beside(const PeerId& asker);
   State* download_to_join();
   double line_in_use() const { return line_ ? line_() : 0; }
   bool has(const PieceQuestion& question, const PeerId& taker);
@@ -144,7 +143,6 @@ class Donor final : public Service {
   Event not_hashing_;
   Turn turn_;
   std::map<PeerId, std::size_t> waiting_;  // pieces, by who waits for them
-  std::map<PeerId, Time> served_at_;       // when each last asked for a piece that was not referred
   Event offers_something_;
   TaskGroup tasks_;
 };

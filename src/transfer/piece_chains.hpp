@@ -1,12 +1,15 @@
-// PieceChains: who has last asked a donor for each piece of a state. Pure.
+// PieceChains: who has asked a donor for each piece of a state, in order. Pure.
 //
-// A busy donor refers the next peer that wants a piece to that one. So a crowd of late peers forms
-// a chain in which each uploads one copy, and the donor sends little more than one.
+// A donor refers the next peer that wants a piece to the one before. So a crowd of late peers
+// forms a chain in which each uploads one copy, and the donor sends little more than one.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "base/address.hpp"
 
@@ -15,19 +18,16 @@ namespace moshpit {
 class PieceChains {
  public:
   // Returns who is before the asker in the piece's chain. Only a host can be asked by the next.
-  std::optional<Contact> join(std::uint32_t piece, const Contact& asker) {
-    const auto last = last_.find(piece);
-    std::optional<Contact> before;
-    if (last != last_.end() && last->second != asker.id) before = askers_.at(last->second);
-    if (!asker.is_host()) return before;
-    askers_[asker.id] = asker;
-    last_[piece] = asker.id;
+  std::optional<PeerId> join(std::uint32_t piece, const Contact& asker) {
+    std::vector<PeerId>& chain = chains_[piece];
+    const auto place = std::ranges::find(chain, asker.id);
+    const auto before = place == chain.begin() ? std::nullopt : std::optional(*std::prev(place));
+    if (place == chain.end() && asker.is_host()) chain.push_back(asker.id);
     return before;
   }
 
  private:
-  std::map<std::uint32_t, PeerId> last_;
-  std::map<PeerId, Contact> askers_;
+  std::map<std::uint32_t, std::vector<PeerId>> chains_;
 };
 
 }  // namespace moshpit

@@ -1,6 +1,9 @@
 #include "transfer/piece_relay.hpp"
 
+#include <chrono>
 #include <utility>
+
+#include "transfer/referrals.hpp"
 
 namespace moshpit {
 namespace {
@@ -43,7 +46,7 @@ std::optional<Values> PieceRelay::values_of(const PieceQuestion& question) const
 
 Task<Bytes> PieceRelay::piece(PieceQuestion question) {
   asked_at_ = loop_.now();
-  const Time deadline = loop_.now() + longest_wait;
+  const Time deadline = loop_.now() + longest_wait_in_chain;
   while (true) {
     if (const auto values = values_of(question))
       co_return encode_piece(question.piece, std::as_bytes(std::span<const float>(*values)));

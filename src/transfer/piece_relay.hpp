@@ -2,7 +2,6 @@
 // referred to it (piece_chains.hpp). One thread: the loop's.
 #pragma once
 
-#include <chrono>
 #include <optional>
 
 #include "loop/event.hpp"
@@ -14,9 +13,6 @@ namespace moshpit {
 
 class PieceRelay {
  public:
-  // For a piece to come here.
-  static constexpr Duration longest_wait = std::chrono::seconds(15);
-
   explicit PieceRelay(Loop& loop) : loop_(loop), news_(loop), tasks_(loop) {}
 
   // The download that is under way, or null.

@@ -25,6 +25,8 @@ constexpr int round_trips_of_a_trial = 20;
 // The members slow down a little while they send, so a somewhat lower rate may still do.
 constexpr double hopeless_rate = 0.75;
 constexpr std::uint64_t most_states_received = 6;
+// Of the members, for the last results to reach peers that share their links.
+constexpr Duration longest_wait_in_crowd = std::chrono::seconds(5);
 // Of the members' optimizer steps. A peer that has made fewer was frozen, or adds little.
 constexpr double share_worth_merging = 0.2;
 
@@ -70,6 +72,8 @@ void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now)
   }
   donors_[peer] = head->step;
   heard_[peer] = now;
+  crowds_ += std::max(head->fetching, 1U);
+  ++heads_;
   pass_over_silent_donors(now);
   if (head->step >= newest_.step) newest_ = *std::move(head);
 }
@@ -173,10 +177,26 @@ void Replay::answered(const PeerId& donor, const ReplicaQuestion& question, Byte
     const std::span<float> values = values_.part(where.range.begin, where.range.size());
     if (std::exchange(own.is_in_base, false)) copy_from(start_.base, where.range, values);
     own.step = update->step;
+    if (where.fragment) bytes_of_weights_ += update->values.size();
     if (layout_.apply(*update, where, values)) return;
     own.step.reset();
   }
   donors_.erase(donor);
+}
+
+bool Replay::passed_on(const PeerId& donor, const ReplicaQuestion& question, ByteView answer) {
+  const auto update = decode_piece_update(answer);
+  if (!update || update->values.empty()) return false;
+  answered(donor, question, answer);
+  return true;
+}
+
+std::optional<PieceUpdate> Replay::piece(std::uint32_t index) const {
+  if (index >= pieces_.size() || values_.size() == 0) return std::nullopt;
+  const Piece& own = pieces_[index];
+  if (!own.step || own.is_in_base) return std::nullopt;
+  const Range range = layout_.pieces()[index].range;
+  return PieceUpdate{*own.step, to_bytes(std::as_bytes(values_.part(range.begin, range.size())))};
 }
 
 bool Replay::is_near() const {
@@ -187,14 +207,18 @@ bool Replay::is_near() const {
 }
 
 Duration Replay::longest_wait(Duration round_trip) const {
-  return std::max({least_trial, round_trips_of_a_trial * round_trip,
-                   from_seconds(near_periods * newest_.period)});
+  const Duration alone = from_seconds(near_periods * newest_.period);
+  const Duration in_crowd =
+      std::min(from_seconds(seconds(alone) * usual_crowd()), longest_wait_in_crowd);
+  return std::max({least_trial, round_trips_of_a_trial * round_trip, alone, in_crowd});
 }
 
 bool Replay::is_too_slow(Duration round_trip, Time now) const {
   const Duration spent = now - began_.value_or(now);
   if (spent < std::max(least_trial, round_trips_of_a_trial * round_trip)) return false;
-  const double best_rate = static_cast<double>(received_ + awaited_) / seconds(spent);
+  // In a crowd, it may be the members' links that are slow, and their rounds with them.
+  const double best_rate =
+      static_cast<double>(received_ + awaited_) / seconds(spent) * usual_crowd();
   return (best_rate < hopeless_rate * newest_.logged_rate && !asks_for_longer_period_) ||
          has_received_too_much();
 }

@@ -34,6 +34,10 @@ class Replay {
   void hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now);
   std::vector<std::pair<PeerId, ReplicaQuestion>> questions(Duration round_trip, Time now);
   void answered(const PeerId& donor, const ReplicaQuestion& question, ByteView answer);
+  // The same for the answer of another late peer. False, and to no effect, unless it has values.
+  bool passed_on(const PeerId& donor, const ReplicaQuestion& question, ByteView answer);
+  // For other late peers. Nothing until it has come.
+  std::optional<PieceUpdate> piece(std::uint32_t index) const;
 
   // Whether it would be a loss to give up without one.
   bool waits_for_donor() const { return began_ && !can_merge_; }
@@ -53,6 +57,8 @@ class Replay {
   // Requires: step().
   RunState take();
   DownloadProgress progress(Time now) const;
+  // Of the parameters that have come whole, and not as results.
+  std::uint64_t bytes_of_weights() const { return bytes_of_weights_; }
 
  private:
   struct Piece {
@@ -63,6 +69,7 @@ class Replay {
   };
 
   bool is_better_merged(const ReplicaHead& head) const;
+  double usual_crowd() const { return heads_ > 0 ? crowds_ / heads_ : 1; }
   bool has_received_too_much() const;
   double time_of_results(Time now) const;
   void release(Piece& piece);
@@ -83,6 +90,9 @@ class Replay {
   ReplicaHead newest_;
   std::optional<Time> began_;  // plus the time without a donor, which says nothing of the link
   std::uint64_t received_ = 0;
+  std::uint64_t bytes_of_weights_ = 0;
+  double crowds_ = 0;  // the sum of the replays that the donors have served at once, by each head
+  double heads_ = 0;
   bool asks_for_longer_period_ = false;
   bool can_merge_ = false;  // as its first donor has said
 };

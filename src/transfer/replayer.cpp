@@ -72,17 +72,32 @@ Task<> Replayer::poll(PeerId member) {
   polled_.erase(member);
 }
 
-Task<> Replayer::fetch(PeerId donor, ReplicaQuestion question) {
+Task<> Replayer::fetch_results(PeerId donor, ReplicaQuestion question) {
   const Bytes answer = co_await ask_member(network_, donor, question);
   replay_.answered(donor, question, answer);
+  go_on();
+}
+
+Task<> Replayer::fetch_whole(PeerId donor, ReplicaQuestion question) {
+  PieceFetcher::Request request{network_.contact_of(donor).value_or(Contact{donor, {}}),
+                                network_.loop().now() + longest_answer};
+  request.question = [question](bool insists) mutable {
+    question.insists = insists;
+    return encode(question);
+  };
+  request.take_passed_on = [this, donor, question](const Bytes& piece) {
+    return replay_.passed_on(donor, question, piece);
+  };
+  const auto answer = co_await fetcher_.fetch(std::move(request));
+  if (answer) replay_.answered(donor, question, *answer ? ByteView(**answer) : ByteView());
   go_on();
 }
 
 void Replayer::go_on() {
   news_.set();
   const Time now = network_.loop().now();
-  for (auto& [donor, question] : replay_.questions(network_.usual_round_trip(), now)) {
-    tasks_.spawn(fetch(donor, std::move(question)));
+  for (const auto& [donor, question] : replay_.questions(network_.usual_round_trip(), now)) {
+    tasks_.spawn(question.step ? fetch_results(donor, question) : fetch_whole(donor, question));
   }
 }
 

@@ -8,6 +8,7 @@
 #include "loop/event.hpp"
 #include "loop/task_group.hpp"
 #include "net/network.hpp"
+#include "transfer/referrals.hpp"
 #include "transfer/replay.hpp"
 
 namespace moshpit {
@@ -30,11 +31,13 @@ class Replayer {
 
  private:
   Task<> poll(PeerId member);
-  Task<> fetch(PeerId donor, ReplicaQuestion question);
+  Task<> fetch_results(PeerId donor, ReplicaQuestion question);
+  Task<> fetch_whole(PeerId donor, ReplicaQuestion question);
   void go_on();
 
   Network& network_;
   Replay replay_;
+  PieceFetcher fetcher_{network_, Protocol::pieces};
   std::set<PeerId> polled_;
   std::set<PeerId> unheard_;
   Event news_;

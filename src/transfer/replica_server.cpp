@@ -11,15 +11,17 @@ namespace {
 constexpr Duration visitor_is_kept = std::chrono::minutes(5);
 // A peer that catches up repeats its question many times a second.
 constexpr Duration request_stands = std::chrono::seconds(2);
+constexpr Duration between_looks_for_piece = std::chrono::milliseconds(20);
 
 }  // namespace
 
 ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late,
-                             CanMerge can_merge)
+                             CanMerge can_merge, OwnReplay own_replay)
     : network_(network),
       layout_(layout),
       was_late_(std::move(was_late)),
       can_merge_(std::move(can_merge)),
+      own_replay_(std::move(own_replay)),
       log_(layout),
       latest_(layout.plan().fragments) {
   network_.serve(Protocol::replica, *this);
@@ -78,33 +80,59 @@ void ReplicaServer::hear(const PeerId& from, Bytes message) {
 void ReplicaServer::forget(PeerId peer) {
   visitors_.erase(peer);
   periods_asked_for_.erase(peer);
+  if (visitors_.empty()) chains_ = {};
   if (peer == follower_) dismiss_follower();
 }
 
 Task<Bytes> ReplicaServer::answer(Contact from, Bytes question) {
   using Kind = ReplicaQuestion::Kind;
   auto asked = decode_replica_question(question);
+  if (asked && asked->kind == Kind::fetch && asked->insists && own_replay_() != nullptr) {
+    auto piece = co_await passed_on(asked->index);
+    co_return std::move(piece);
+  }
   if (!asked || !log_.has_replica()) co_return Bytes();
   if (asked->kind != Kind::head) visitors_[from.id] = network_.loop().now();
   if (asked->kind != Kind::swap && asked->kind != Kind::submit) {
-    co_return is_open_ ? answer_anybody(from.id, *asked) : Bytes();
+    co_return is_open_ ? answer_anybody(from, *asked) : Bytes();
   }
   co_return from.id == follower_ ? answer_follower(*std::move(asked)) : Bytes();
 }
 
-Bytes ReplicaServer::answer_anybody(const PeerId& peer, const ReplicaQuestion& question) {
+Task<Bytes> ReplicaServer::passed_on(std::uint32_t piece) {
+  Loop& loop = network_.loop();
+  const Time deadline = loop.now() + longest_wait_in_chain;
+  while (own_replay_() != nullptr && loop.now() < deadline) {
+    if (const auto update = own_replay_()->piece(piece)) co_return encode(*update);
+    co_await loop.sleep_for(between_looks_for_piece);
+  }
+  co_return Bytes();
+}
+
+// Only whole pieces go through chains. The results come from the members, who have a log of them.
+Bytes ReplicaServer::fetched(const Contact& asker, const ReplicaQuestion& question) {
+  if (question.index >= layout_.pieces().size()) return {};
+  if (!question.step && !question.results_only) {
+    const auto referral = refer(network_, chains_, question.index, asker, question.insists);
+    if (referral) return encode(*referral);
+  }
+  const PieceUpdate update = log_.update(layout_.pieces()[question.index], question.step);
+  return question.results_only && !update.values.empty() ? Bytes() : encode(update);
+}
+
+Bytes ReplicaServer::answer_anybody(const Contact& asker, const ReplicaQuestion& question) {
+  const PeerId& peer = asker.id;
   const Time now = network_.loop().now();
   if (question.kind == ReplicaQuestion::Kind::head) {
     if (question.period > 0) periods_asked_for_[peer] = {from_seconds(question.period), now};
     ReplicaHead own = head(question.step);
     own.can_merge = can_merge_(peer);
+    own.fetching = static_cast<std::uint32_t>(std::ranges::count_if(visitors_, [&](auto& one) {
+      return now < one.second + request_stands && !(sponsorship_ && one.first == follower_);
+    }));
     return encode(own);
   }
-  if (question.kind == ReplicaQuestion::Kind::fetch) {
-    if (question.index >= layout_.pieces().size()) return {};
-    const PieceUpdate update = log_.update(layout_.pieces()[question.index], question.step);
-    return question.results_only && !update.values.empty() ? Bytes() : encode(update);
-  }
+  if (question.kind == ReplicaQuestion::Kind::fetch) return fetched(asker, question);
   if (question.kind != ReplicaQuestion::Kind::follow || (sponsorship_ && follower_ != peer))
     return {};
   follower_ = peer;

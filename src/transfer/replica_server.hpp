@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "net/network.hpp"
+#include "transfer/referrals.hpp"
+#include "transfer/replay.hpp"
 #include "transfer/result_log.hpp"
 #include "transfer/sponsorship.hpp"
 
@@ -19,9 +21,10 @@ class ReplicaServer final : public Service {
  public:
   using WasLate = std::function<void(const PeerId& says, RoundTime)>;
   using CanMerge = std::function<bool(const PeerId& with)>;
+  using OwnReplay = std::function<const Replay*()>;  // null unless this peer is catching up
 
-  ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late,
-                CanMerge can_merge);
+  ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late, CanMerge can_merge,
+                OwnReplay own_replay);
   ReplicaServer(const ReplicaServer&) = delete;
   ReplicaServer& operator=(const ReplicaServer&) = delete;
   ~ReplicaServer() override;
@@ -44,7 +47,9 @@ class ReplicaServer final : public Service {
 
  private:
   Bytes answer_follower(ReplicaQuestion question);
-  Bytes answer_anybody(const PeerId& peer, const ReplicaQuestion& question);
+  Bytes answer_anybody(const Contact& asker, const ReplicaQuestion& question);
+  Bytes fetched(const Contact& asker, const ReplicaQuestion& question);
+  Task<Bytes> passed_on(std::uint32_t piece);
   ReplicaHead head(std::optional<std::uint64_t> step = {}) const;
   void forget(PeerId peer);
 
@@ -52,6 +57,8 @@ class ReplicaServer final : public Service {
   const ReplicaLayout& layout_;
   WasLate was_late_;
   CanMerge can_merge_;
+  OwnReplay own_replay_;
+  PieceChains chains_;
   Cadence cadence_;
   std::map<PeerId, std::pair<Duration, Time>> periods_asked_for_;  // and when
   ResultLog log_;

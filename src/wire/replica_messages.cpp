@@ -49,6 +49,7 @@ Bytes encode(const ReplicaQuestion& question) {
   message.set_samples(question.samples);
   message.set_period(question.period);
   message.set_results_only(question.results_only);
+  message.set_insists(question.insists);
   return serialise(message);
 }
 
@@ -71,7 +72,8 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
                          {message.norm(), message.scale()},
                          message.samples(),
                          std::min(message.period(), longest_period),
-                         message.results_only()};
+                         message.results_only(),
+                         message.insists()};
 }
 
 Bytes encode(const ReplicaHead& head) {
@@ -86,6 +88,7 @@ Bytes encode(const ReplicaHead& head) {
   message.set_period(head.period);
   message.set_local_step(head.local_step);
   message.set_can_merge(head.can_merge);
+  message.set_fetching(head.fetching);
   message.set_verdict(static_cast<std::uint32_t>(head.verdict));
   return serialise(message);
 }
@@ -108,7 +111,8 @@ std::optional<ReplicaHead> decode_replica_head(ByteView bytes) {
                      static_cast<WorkVerdict>(message.verdict()),
                      std::min(message.period(), longest_period),
                      message.local_step(),
-                     message.can_merge()};
+                     message.can_merge(),
+                     message.fetching()};
 }
 
 Bytes encode(const PieceUpdate& update) {

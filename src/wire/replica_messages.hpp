@@ -42,6 +42,7 @@ struct ReplicaQuestion {
   double samples = 0;
   double period = 0;          // for `head`: the members are to keep this one at least, in seconds
   bool results_only = false;  // for `fetch`: the member is to refuse instead of sending values
+  bool insists = false;       // for `fetch`: the asker takes no Referral in place of a whole piece
 };
 
 enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };
@@ -55,9 +56,10 @@ struct ReplicaHead {
   Fingerprints fingerprints{};
   std::optional<Provenance> provenance{};  // for `submit`: of the fragment's latest step
   WorkVerdict verdict = WorkVerdict::counts;
-  double period = 0;       // the members', in seconds
-  double local_step = 0;   // of the fastest member, likewise
-  bool can_merge = false;  // the member keeps anchors that the asker had
+  double period = 0;           // the members', in seconds
+  double local_step = 0;       // of the fastest member, likewise
+  bool can_merge = false;      // the member keeps anchors that the asker had
+  std::uint32_t fetching = 0;  // peers that share the member's link for their replays
 };
 
 // Brings a piece to `step`: `values` replace it, if there are any, and the changes are added.

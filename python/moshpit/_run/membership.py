@@ -184,6 +184,7 @@ class Membership:
             "loss": sum(losses) / len(losses) if losses else math.nan,
             "bytes_sent": snapshot.bytes_sent,
             "bytes_received": snapshot.bytes_received,
+            "model_bytes_received": snapshot.model_bytes_received,
             "waiting_fraction": self._waited / (time.monotonic() - self._began),
             "failed_rounds": self._monitor.failed_rounds,
             "dropped": self.trainer.dropped(),
