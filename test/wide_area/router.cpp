@@ -2,10 +2,14 @@
 // wide-area network would. What a host sends waits for its line, then for the way, then for the
 // line of the other host; a full queue drops it, and now and then it is lost on the way.
 //
-//   router SECONDS_OF_QUEUE [DESCRIPTOR ADDRESS UP DOWN DELAY LOSS]...
+//   router SECONDS_OF_QUEUE SWITCH [DESCRIPTOR ADDRESS UP DOWN DELAY LOSS SITE]...
 //
 // of each host the descriptor of its interface, its IPv4 address, bytes a second, seconds, and the
 // part of packets that is lost. It goes on until SIGTERM, and then prints what was dropped.
+//
+// SITE is the index of the first host of its site. A site's hosts share that host's line, and reach
+// each other at once. SWITCH is a descriptor, or -1. Two bytes there take a host's line out of
+// service or back: the host's index, and 1 or 0.
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
@@ -57,6 +61,8 @@ struct Host {
   Line down;
   double delay;
   double loss;
+  std::size_t site;
+  bool is_out = false;
 };
 
 struct Packet {
@@ -73,9 +79,10 @@ struct Packet {
 
 class Router {
  public:
-  Router(double longest_queue, std::vector<Host> hosts)
+  Router(double longest_queue, int switch_descriptor, std::vector<Host> hosts)
       : longest_queue_(longest_queue), hosts_(std::move(hosts)) {
     for (const Host& host : hosts_) waiting_.push_back({host.descriptor, POLLIN, 0});
+    waiting_.push_back({switch_descriptor, POLLIN, 0});
   }
 
   void run() {
@@ -87,6 +94,7 @@ class Router {
       for (std::size_t i = 0; i < hosts_.size(); ++i) {
         if (waiting_[i].revents != 0) take_from(hosts_[i]);
       }
+      if (waiting_.back().revents != 0) read_switch();
     }
     std::printf("%llu packets, %llu dropped\n", static_cast<unsigned long long>(taken_),
                 static_cast<unsigned long long>(dropped_));
@@ -97,6 +105,17 @@ class Router {
   static constexpr int at_a_time = 64;  // packets of one host, before the others have their turn
   static constexpr std::size_t shortest_header = 20;  // of IPv4, in bytes
   static constexpr std::size_t target_at = 16;
+
+  Host& gateway_of(const Host& host) { return hosts_.at(host.site); }
+
+  void read_switch() {
+    std::array<std::uint8_t, 2> order{};
+    if (read(waiting_.back().fd, order.data(), order.size()) == std::ssize(order)) {
+      gateway_of(hosts_.at(order[0])).is_out = order[1] != 0;
+    } else {
+      waiting_.back().fd = -1;
+    }
+  }
 
   void deliver() {
     while (!under_way_.empty() && under_way_.top().arrives <= now()) {
@@ -113,8 +132,9 @@ class Router {
 
   // In the order in which they come there, from near and far.
   void enter_line_of(Packet packet) {
-    const auto through = packet.to->down.pass(packet.arrives, packet.bytes.size(), longest_queue_);
-    if (!through) return drop();
+    Host& gateway = gateway_of(*packet.to);
+    const auto through = gateway.down.pass(packet.arrives, packet.bytes.size(), longest_queue_);
+    if (!through || gateway.is_out) return drop();
     packet.arrives = *through;
     packet.is_through = true;
     under_way_.push(std::move(packet));
@@ -136,9 +156,11 @@ class Router {
     const auto to = std::ranges::find(hosts_, target, &Host::address);
     if (to == hosts_.end()) return;
     ++taken_;
+    if (from.site == to->site)
+      return under_way_.push({now(), taken_, &*to, {bytes.begin(), bytes.end()}, true});
     const bool lost = random_.chance(from.loss) || random_.chance(to->loss);
-    const auto sent = from.up.pass(now(), bytes.size(), longest_queue_);
-    if (lost || !sent) return drop();
+    const auto sent = gateway_of(from).up.pass(now(), bytes.size(), longest_queue_);
+    if (lost || !sent || gateway_of(from).is_out) return drop();
     const double there = *sent + from.delay + to->delay;
     under_way_.push({there, taken_, &*to, {bytes.begin(), bytes.end()}});
   }
@@ -160,16 +182,16 @@ class Router {
 int main(int count, char** words) {
   std::signal(SIGTERM, [](int) { over = 1; });
   std::vector<Host> hosts;
-  for (int i = 2; i + 5 < count; i += 6) {
+  for (int i = 3; i + 6 < count; i += 7) {
     std::uint32_t address = 0;
     inet_pton(AF_INET, words[i + 1], &address);
     hosts.push_back({std::atoi(words[i]), address, Line(std::atof(words[i + 2])),
                      Line(std::atof(words[i + 3])), std::atof(words[i + 4]),
-                     std::atof(words[i + 5])});
+                     std::atof(words[i + 5]), std::strtoul(words[i + 6], nullptr, 10)});
   }
   if (hosts.empty()) {
     std::fputs("Do not run this directly: wide_area.py starts it.\n", stderr);
     return 2;
   }
-  Router(std::atof(words[1]), std::move(hosts)).run();
+  Router(std::atof(words[1]), std::atoi(words[2]), std::move(hosts)).run();
 }

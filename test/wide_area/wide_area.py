@@ -71,11 +71,12 @@ class Host:
 
 
 def start_router(program, hosts, options):
-    words = [program, str(QUEUE)]
-    for host in hosts:
+    words = [program, str(QUEUE), "-1"]
+    for site, host in enumerate(hosts):
         times = options.slow if host is hosts[-1] else 1
         words += [str(host.interface), host.address, str(options.up * 1e6 / times),
-                  str(options.down * 1e6 / times), str(host.delay), str(options.loss / 100)]
+                  str(options.down * 1e6 / times), str(host.delay), str(options.loss / 100),
+                  str(site)]
     # A late router would be a slow network.
     return subprocess.Popen(["nice", "-n", "-15", *words], pass_fds=[h.interface for h in hosts])
 

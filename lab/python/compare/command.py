@@ -1,4 +1,4 @@
-"""What the command lines of script/compare and script/fleet have in common."""
+"""What the command lines of script/compare, script/fleet and script/outages have in common."""
 
 import argparse
 import importlib

@@ -27,6 +27,12 @@ class Host(NamedTuple):
     address: str
     namespace: int
     tun: int
+    rank: int
+    switch: int  # the router's
+
+    def set_outage(self, is_out: bool) -> None:
+        """In an outage, this host's link drops all packets, also those of the rest of its site."""
+        os.write(self.switch, bytes([self.rank, is_out]))
 
     def enter(self, scratch: Path) -> None:
         """Moves this process here. It gets its own shared memory, and no name server."""
@@ -57,14 +63,17 @@ def check_requirements(router: Path) -> None:
 @contextlib.contextmanager
 def network(router: Path, links: Sequence[Link]) -> Iterator[list[Host]]:
     with contextlib.ExitStack() as stack:
-        hosts = [_new_host(f"{_SUBNET}.{rank + 1}", link, stack)
-                 for rank, link in enumerate(links)]
+        orders, switch = os.pipe()
+        stack.callback(os.close, orders)
+        stack.callback(os.close, switch)
+        hosts = [_new_host(rank, link, switch, stack) for rank, link in enumerate(links)]
         # A round trip passes each of two hosts' links twice, and a packet passes each once.
         words = [str(word) for host, link in zip(hosts, links)
                  for word in (host.tun, host.address, link.bytes_per_second, link.bytes_per_second,
-                              link.round_trip / 4, link.loss / 2)]
-        process = subprocess.Popen([str(router), str(_QUEUE_SECONDS), *words],
-                                   pass_fds=[host.tun for host in hosts],
+                              link.round_trip / 4, link.loss / 2,
+                              links.index(link) if link.site else host.rank)]
+        process = subprocess.Popen([str(router), str(_QUEUE_SECONDS), str(orders), *words],
+                                   pass_fds=[orders, *(host.tun for host in hosts)],
                                    preexec_fn=_prepare_router)
         stack.callback(process.wait)
         stack.callback(process.kill)
@@ -76,7 +85,8 @@ def _prepare_router() -> None:
     os.nice(-15)  # a router that waits for the CPU would be a slower network
 
 
-def _new_host(address: str, link: Link, stack: contextlib.ExitStack) -> Host:
+def _new_host(rank: int, link: Link, switch: int, stack: contextlib.ExitStack) -> Host:
+    address = f"{_SUBNET}.{rank + 1}"
     home = linux.open_own_network()
     stack.callback(os.close, home)
     linux.unshare(linux.NETWORK)
@@ -93,7 +103,7 @@ def _new_host(address: str, link: Link, stack: contextlib.ExitStack) -> Host:
              f"{'lock ' if link.is_locked else ''}{link.congestion_control}")
     finally:
         linux.enter_network(home)
-    return Host(address, namespace, tun)
+    return Host(address, namespace, tun, rank, switch)
 
 
 def _run(command: str) -> None:

@@ -36,6 +36,7 @@ class Link(NamedTuple):
     congestion_control: str = "cubic"  # the system's default
     is_locked: bool = False  # whether a program is refused another congestion control
     mtu: int = 1500
+    site: str = ""  # hosts with equal links that name one share a single link, and a LAN
 
     def all_reduce_seconds(self, size: int, peers: int = PEERS) -> float:
         """The lower bound for `size` bytes: the payload alone, without headers or latency."""
@@ -94,6 +95,9 @@ FLEETS = {
     "slow-link": Fleet(links=(Link(), Link(), Link(), Link(0.75e6))),
     "pauses": Fleet(pause=30),
     "spot": Fleet(kill_every=250),
+    "one-site": Fleet(links=(Link(site="east"),) * PEERS),
+    "two-sites": Fleet(speeds=(1.0,) * 2 * PEERS,
+                       links=(Link(site="east"),) * PEERS + (Link(site="west"),) * PEERS),
 }
 
 
