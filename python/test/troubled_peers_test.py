@@ -87,6 +87,7 @@ class TroubledPeersTest(OptimizerRuns):
         peers = first, Process(lambda: train(1, run, 900, min_peers=1)), Process(slow, run)
         results = [peer.result() for peer in peers]
         self.assertTrue(results[0]["weights"] == results[2]["weights"])
+        self.assertGreaterEqual(results[2]["model_bytes_received"], 4 * len(results[2]["weights"]))
         self.assertLess(results[0]["loss_of_last"], 0.6 * loss_without_the_last_peer())
 
     def test_the_run_ends_during_a_validation(self):
@@ -113,6 +114,7 @@ class TroubledPeersTest(OptimizerRuns):
 
         results = self.run_with(third, 150, lambda _: is_here.wait(1) and None)
         self.assertLess(results[2]["downloaded"], 0.7)
+        self.assertLess(results[2]["model_bytes_received"], 4 * len(results[2]["weights"]))
 
 
 if __name__ == "__main__":

@@ -80,7 +80,7 @@ class SitesTest : public ::testing::Test {
     if (chunk && site_of(from) == 0 && site_of(to) != 0) values_out += chunk->header.elements;
     if (chunk && chunk->header.codec == Codec::fp32) {
       fp32_values += chunk->header.elements;
-      repaired += chunk->header.elements;
+      repaired += chunk->header.weight > 0 ? chunk->header.elements : 0;
     }
     const auto update =
         frame.size() > envelope_size ? decode_piece_update(payload_of(frame)) : std::nullopt;
@@ -134,7 +134,7 @@ class SitesTest : public ::testing::Test {
   std::size_t lost = 0;
   std::size_t values_out = 0;
   std::size_t fp32_values = 0;
-  std::size_t repaired = 0;  // those of them that were in rounds
+  std::size_t repaired = 0;  // those of them that had a weight in a round
 };
 
 TEST_F(SitesTest, AValueCrossesTheLinkOnceAndBothSitesCountAlike) {
@@ -210,7 +210,7 @@ TEST_F(SitesTest, AMachineThatJoinsOneSideCostsNeitherSideItsWork) {
   cut_off_from(2, 20s, [this] { fleet->replace(1, 0); });
   fleet->run_for(10s);
   EXPECT_EQ(group, 4U);
-  EXPECT_EQ(repaired, 0U) << "only the new machine lacks a common anchor";
+  EXPECT_LE(repaired, 2 * TallyModel::size) << "only the new machine lacks a common anchor";
   EXPECT_GT(share_of_last(before), 0.7);
   EXPECT_LT(share_of_last(before), 1.4);
 }

@@ -43,6 +43,8 @@ class Admission final : public Reviewer {
   bool repairs_replicas() const { return group_for_state_ && !only_buffers_; }
   bool has_sound_anchor() const;
   void anchors_merged(Values anchor, double work);
+  // Some members have another round to make, and would be late for that of the moments.
+  void put_off_moments() { group_for_moments_.reset(); }
   // After that, the same for second moments, once every member that has weight has brought its own.
   const std::optional<Group>& group_for_moments() const { return group_for_moments_; }
   WeightedVector moments_to_give(std::size_t parameters) const;

@@ -45,6 +45,16 @@ bool have_all_sides(std::span<const Provenance> members, std::uint64_t fingerpri
   });
 }
 
+std::vector<std::size_t> giver_and_takers(std::span<const Provenance> members, std::uint64_t base) {
+  const auto has_base = [base](const Provenance& one) { return has_anchor(one, base); };
+  const auto giver = std::ranges::find_if(members, has_base) - members.begin();
+  std::vector all{static_cast<std::size_t>(giver)};
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (!has_base(members[i])) all.push_back(i);
+  }
+  return all.size() > 1 ? all : std::vector<std::size_t>();
+}
+
 // Each member lists its anchors newest first.
 std::optional<std::uint64_t> newest_anchor(std::span<const Provenance> members,
                                            const std::function<bool(std::uint64_t)>& suits) {
@@ -241,7 +251,8 @@ std::optional<MergeTerms> merge_terms(std::span<const Provenance> members,
   if (!common) return std::nullopt;
   const StepAnchor& present = own.front();
   const auto base = std::ranges::find(own, *common, &StepAnchor::fingerprint);
-  if (base == own.end()) return MergeTerms{present, 0, Codec::int8, false};
+  const std::vector<std::size_t> handed_on = giver_and_takers(members, *common);
+  if (base == own.end()) return MergeTerms{present, 0, Codec::int8, false, handed_on};
   const auto side = std::ranges::count_if(members, [&](const Provenance& one) {
     return fingerprint_of(one) == present.fingerprint && has_anchor(one, *common);
   });
@@ -257,7 +268,8 @@ std::optional<MergeTerms> merge_terms(std::span<const Provenance> members,
   // Whoever lacks the base, or is still at it, cannot tell its age.
   const bool is_long = !have_all || base == own.begin() ||
                        present.step > base->step + most_periods_in_int4 * fragments;
-  return MergeTerms{*base, work / static_cast<double>(side), is_long ? Codec::int8 : Codec::int4};
+  return MergeTerms{*base, work / static_cast<double>(side), is_long ? Codec::int8 : Codec::int4,
+                    true, handed_on};
 }
 
 }  // namespace moshpit

@@ -114,7 +114,9 @@ struct MergeTerms {
   StepAnchor base;
   double weight = 0;  // of this member's difference from it
   Codec codec = Codec::int4;
-  bool has_base = true;  // otherwise this member only helps with the round, and gets nothing
+  bool has_base = true;  // otherwise this member has no weight, and cannot use the round's result
+  // A member with the base, and those without, to which it sends the merged anchor. Or nobody.
+  std::vector<std::size_t> handed_on{};
 };
 
 // All members agree on whether there are any. `own` begins with this member's present anchor.

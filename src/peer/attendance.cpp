@@ -54,8 +54,7 @@ bool Attendance::needs_detour(const Step& step, const Moment& moment) const {
   if (!step.is_periodic) return false;
   if (state_ != State::member || detour_.phase != Phase::none) return true;
   if (must_stay(moment.now) || is_ending(moment) || !moment.has_company) return false;
-  return moment.has_slow_link || has_missed_merge_ ||
-         footing_.is_in_doubt(step.number - under_way_);
+  return moment.has_slow_link || footing_.is_in_doubt(step.number - under_way_);
 }
 
 // --- a member ---
@@ -63,8 +62,7 @@ bool Attendance::needs_detour(const Step& step, const Moment& moment) const {
 // A step compares one fragment, so a replica is proven after a common step for each of them.
 Attendance::Duties Attendance::step_ended(const StepReport& report, bool differs,
                                           const Moment& moment) {
-  if (must_stay(moment.now)) has_missed_merge_ = false;
-  const bool is_common = footing_.step_ended(report) && !differs && !has_missed_merge_;
+  const bool is_common = footing_.step_ended(report) && !differs;
   unproven_ = is_common ? std::max(unproven_, 1U) - 1 : fragments_;
   return {.shares_result = is_common,
           .serves = unproven_ == 0 && !must_stay(moment.now) && !moment.has_slow_link,
@@ -122,7 +120,6 @@ Attendance::Arrival Attendance::end_detour(bool has_state, const Moment& moment)
   const bool has_come_in = state_ == State::catching_up && !is_ending(moment);
   const bool goes_on = state_ == State::member && !has_state;
   if (has_come_in) state_ = State::member;
-  has_missed_merge_ = false;
   detour_ = {.phase = has_state ? Phase::brought_state : Phase::none};
   if (has_state) {
     footing_ = {};

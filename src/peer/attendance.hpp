@@ -65,10 +65,6 @@ class Attendance {
   };
   // `differs`: the group has found this replica behind or ahead of its own.
   Duties step_ended(const StepReport& report, bool differs, const Moment& moment);
-  // The others have merged from an anchor that this peer never had. It leaves them to finish that,
-  // and then downloads the result.
-  void missed_merge() { has_missed_merge_ = true; }
-  bool has_missed_merge() const { return has_missed_merge_; }
   void closing_step_ended(Time now);
   // The Trainer's replica. Returns whether it is a member's, from which others can catch up.
   bool note(const RunState& replica, const Moment& moment);
@@ -151,7 +147,6 @@ class Attendance {
   State state_ = State::member;
   Detour detour_;
   Footing footing_;
-  bool has_missed_merge_ = false;
   std::uint32_t under_way_ = 0;  // steps, in the rounds or on a detour
   std::uint32_t unproven_ = 0;   // fragments that no group has compared since a step went wrong
   Time stays_until_{};           // in the rounds, because there was no other way

@@ -111,7 +111,6 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
   }
   if (is_site_worth(cadence_for(review.provenance.tempo->costs).period_in_steps()))
     slow_members_ = {};
-  if (reunion_.take_missed_merge()) attendance_.missed_merge();
   const Attendance::Duties duties =
       attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
   if (duties.shares_result && !admission.was_repaired()) {
@@ -204,8 +203,7 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
   const bool trusts_base = averager_.grid().dimensions() > 1 &&
                            attendance_.footing().is_of_a_grid() && server_.log().has_replica();
   Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), trusts_base,
-                      position_, reunion_.can_merge() && !attendance_.has_missed_merge()};
-  if (attendance_.has_missed_merge()) stand_aside();
+                      position_, reunion_.can_merge()};
   Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start));
   std::optional<RunState> state;
   const bool is_near = co_await come_near(replayer);
@@ -220,8 +218,7 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
 }
 
 Task<bool> AttendanceDriver::keep_donor(Replayer& replayer) {
-  attendance_.seek_donor(replayer.replay().waits_for_donor() || attendance_.has_missed_merge(),
-                         now());
+  attendance_.seek_donor(replayer.replay().waits_for_donor(), now());
   while (true) {
     const bool has_donor = co_await replayer.find_donor();
     const bool is_awaited = averager_.steps_before_awaited() < averager_.newest_step();

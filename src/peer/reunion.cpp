@@ -16,6 +16,17 @@ double total_weight_of(const ChunkReport& chunk) {
   return chunk.mean_weight * static_cast<double>(chunk.contributors.count());
 }
 
+Group part_of(const Group& whole, std::span<const std::size_t> members) {
+  Group part{whole.id, whole.time, {}, {}, whole.spread, {}};
+  for (const std::size_t member : members) {
+    if (member == whole.self) part.self = part.size();
+    part.members.push_back(whole.members[member]);
+    part.digits.push_back(whole.digits[member]);
+    if (member < whole.bandwidths.size()) part.bandwidths.push_back(whole.bandwidths[member]);
+  }
+  return part;
+}
+
 }  // namespace
 
 Reunion::Reunion(Network& network, Averager& averager, const Donor& donor, const RunPlan& plan)
@@ -47,11 +58,27 @@ Task<std::optional<RoundReport>> Reunion::merge(const Step& step, Admission& adm
   AnchorMerge own{*admission.group_for_state(), *terms, step.anchors.front().values,
                   tensor_starts_of_changes(plan_).at(step.fragment)};
   auto merged = co_await merge_anchors(averager_, network_.loop(), std::move(own));
-  if (!terms->has_base) has_missed_merge_ = true;
-  if (merged.anchor.empty()) co_return std::move(merged.report);
-  admission.anchors_merged(std::move(merged.anchor),
-                           terms->base.work + total_weight_of(merged.report.chunks.front()));
+  if (!terms->handed_on.empty()) admission.put_off_moments();
+  if (!std::ranges::all_of(merged.report.chunks, &ChunkReport::averaged))
+    co_return std::move(merged.report);
+  const double work = terms->base.work + total_weight_of(merged.report.chunks.front());
+  if (terms->has_base) admission.anchors_merged(merged.anchor, work);
+  if (std::ranges::count(terms->handed_on, merged.report.self) > 0)
+    co_await hand_on(admission, *std::move(terms), std::move(merged.anchor), work);
   co_return std::move(merged.report);
+}
+
+// An fp32 round in which only the giver has a weight. That weight tells the merged anchor's work.
+Task<> Reunion::hand_on(Admission& admission, MergeTerms terms, Values merged, double work) {
+  const double best = admission.verdict().best_work;
+  const double weight = std::clamp(1 + work - best, 1.0, plan_.weight_limit);
+  WeightedVector state = terms.has_base ? WeightedVector(std::move(merged), weight)
+                                        : WeightedVector(terms.base.values, 0);
+  const Group group = part_of(*admission.group_for_state(), terms.handed_on);
+  const auto report = co_await averager_.average_state_in(group, state);
+  if (terms.has_base || !std::ranges::all_of(report.chunks, &ChunkReport::averaged)) co_return;
+  admission.anchors_merged(std::move(state.values),
+                           best + total_weight_of(report.chunks.front()) - 1);
 }
 
 std::vector<CommonAnchors::Attendee> Reunion::attendees(const RoundReport& round,

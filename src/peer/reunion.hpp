@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <utility>
 #include <vector>
 
 #include "average/admission.hpp"
@@ -40,12 +39,11 @@ class Reunion {
   void state_downloaded();
   void replace(const Values& part, const Values& copy) { anchors_.replace(part, copy); }
 
-  // Once after each merge whose base this peer has lacked.
-  bool take_missed_merge() { return std::exchange(has_missed_merge_, false); }
   bool can_merge() const { return anchors_.keeps_any(); }
   bool keeps_anchor_for(const PeerId& peer) const { return anchors_.keeps_any_for(peer); }
 
  private:
+  Task<> hand_on(Admission& admission, MergeTerms terms, Values merged, double work);
   CommonAnchors::Links links() const;
   std::vector<CommonAnchors::Attendee> attendees(const RoundReport& round,
                                                  const Admission& admission,
@@ -57,7 +55,6 @@ class Reunion {
   const Donor& donor_;
   const RunPlan& plan_;
   CommonAnchors anchors_;
-  bool has_missed_merge_ = false;
 };
 
 }  // namespace moshpit

@@ -46,4 +46,4 @@ def train(job: Job, rank: int, listen: str, channel: Channel) -> None:
             optimizer.step()
             models = optimizer.metrics()["model_bytes_received"] / FP32_BYTES / job.parameters
             channel.send(Step(time.monotonic(), (counters.mean(1) / _LR).tolist(), models))
-    channel.send(hashlib.sha256(weights.detach().numpy()).hexdigest())
+    channel.send(hashlib.sha256(weights.detach().numpy().tobytes()).hexdigest())
