@@ -215,6 +215,16 @@ TEST_F(SitesTest, AMachineThatJoinsOneSideCostsNeitherSideItsWork) {
   EXPECT_LT(share_of_last(before), 1.4);
 }
 
+TEST_F(SitesTest, AveragesGoOnSoonAfterAnOutage) {
+  start({0, 1, 2}, 4e7);
+  for (const Duration lasts : {9s, 14s, 21s}) {
+    cut_off_from(2, lasts);
+    fleet->run_for(4s);  // a dial that began in the outage takes up to 3 s
+    EXPECT_EQ(group, 3U) << seconds(lasts);
+    fleet->run_for(10s);
+  }
+}
+
 class SidesThatWereApart : public SitesTest,
                            public ::testing::WithParamInterface<std::vector<std::uint32_t>> {};
 

@@ -60,7 +60,9 @@ std::vector<PeerId> SlowMembers::round_ended(const RoundReport& report, bool is_
   const Duration median = times[(times.size() - 1) / 2];
   const Duration of_sites = late_from(median, lateness);
   const Duration of_others = late_from(std::max(median, latest_site(report)), lateness);
-  OwnRound own{report.time, {}, is_narrowest && report.reducing > 2 * lateness};
+  // The bandwidth that a member of a site measures is partly that of its LAN.
+  const bool is_narrow = is_narrowest && report.sites.empty() && report.reducing > 2 * lateness;
+  OwnRound own{report.time, {}, is_narrow};
   std::vector<PeerId> late;
   for (std::size_t i = 0; i < times.size(); ++i) {
     if (report.traffic[i].contributed >

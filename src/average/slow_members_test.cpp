@@ -36,5 +36,19 @@ TEST(SlowMembers, APeerBelievesTheOnlyOtherOwner) {
   EXPECT_TRUE(leaves_the_rounds(1, 1));
 }
 
+// The members of a site measure their LAN too, so a lone machine always seems the narrowest.
+TEST(SlowMembers, BandwidthsAreNotComparedBesideASite) {
+  for (const Sites& sites : {Sites(), Sites{0, 0, 0, 3}}) {
+    RoundReport report;
+    report.members.resize(4);
+    report.traffic.resize(4);
+    report.sites = sites;
+    report.reducing = std::chrono::seconds(1);
+    SlowMembers slow;
+    for (int round = 0; round < 6; ++round) slow.round_ended(report, true, {});
+    EXPECT_EQ(slow.sets_the_pace(), sites.empty());
+  }
+}
+
 }  // namespace
 }  // namespace moshpit

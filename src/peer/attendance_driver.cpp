@@ -1,5 +1,6 @@
 #include "peer/attendance_driver.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <fmt/format.h>
@@ -16,6 +17,14 @@ StepOutcome without_rounds(Review review) {
   StepOutcome outcome;
   outcome.review = std::make_shared<const Review>(std::move(review));
   return outcome;
+}
+
+// Beside a site it is always late, because the median member is on a LAN.
+bool is_lone_machine_worth(const StepReport& report, double period_in_steps) {
+  return std::ranges::any_of(report.rounds, [&](const RoundReport& round) {
+    return !round.sites.empty() &&
+           is_worth_its_period(1 / static_cast<double>(round.members.size()), period_in_steps);
+  });
 }
 
 }  // namespace
@@ -109,8 +118,8 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
   for (const RoundReport& round : report.rounds) {
     tell_late_members(round, admission.is_narrowest(), review.provenance.tempo->costs);
   }
-  if (is_site_worth(cadence_for(review.provenance.tempo->costs).period_in_steps()))
-    slow_members_ = {};
+  const double period = cadence_for(review.provenance.tempo->costs).period_in_steps();
+  if (is_site_worth(period) || is_lone_machine_worth(report, period)) slow_members_ = {};
   const Attendance::Duties duties =
       attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
   if (duties.shares_result && !admission.was_repaired()) {

@@ -1,6 +1,7 @@
 #include "peer/reunion.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <string>
@@ -11,6 +12,8 @@
 
 namespace moshpit {
 namespace {
+
+constexpr Duration between_dials = std::chrono::seconds(1);
 
 double total_weight_of(const ChunkReport& chunk) {
   return chunk.mean_weight * static_cast<double>(chunk.contributors.count());
@@ -105,6 +108,7 @@ void Reunion::step_ended(const Step& step, const StepReport& report, const Admis
   anchors_.step_ended(step.fragment, std::move(anchor), attendees(round, admission, review),
                       round.view.count() != round.members.size());
   anchors_.look_for_absent(links(), network_.loop().now());
+  dial_the_cut_off();
   if (review.state.empty()) return;
   const std::vector<MemberVerdict>& verdicts = admission.verdict().members;
   const bool has_lost = !verdicts[round.self].gives_state;
@@ -113,6 +117,22 @@ void Reunion::step_ended(const Step& step, const StepReport& report, const Admis
     if (verdicts[i].gives_state == has_lost) other_side.push_back(round.members[i]);
   }
   warn_of_dropped_work(other_side, has_lost, review);
+}
+
+// The DHT asks them too, but ever less often.
+void Reunion::dial_the_cut_off() {
+  for (Contact& peer : network_.silenced()) {
+    if (!peer.is_host() || !anchors_.keeps_any_for(peer.id) || network_.connected(peer.id))
+      continue;
+    if (dialled_.insert(peer.id).second) dials_.spawn(dial(std::move(peer)));
+  }
+}
+
+Task<> Reunion::dial(Contact peer) {
+  const Time again = network_.loop().now() + between_dials;
+  [[maybe_unused]] const auto linked = co_await network_.connect(peer, again);
+  co_await network_.loop().sleep_until(again);
+  dialled_.erase(peer.id);
 }
 
 void Reunion::state_replaced(std::span<const PeerId> donors, Review& review) {

@@ -4,12 +4,14 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
 #include "average/admission.hpp"
 #include "average/averager.hpp"
 #include "average/common_anchors.hpp"
+#include "loop/task_group.hpp"
 #include "transfer/donor.hpp"
 
 namespace moshpit {
@@ -44,6 +46,8 @@ class Reunion {
 
  private:
   Task<> hand_on(Admission& admission, MergeTerms terms, Values merged, double work);
+  void dial_the_cut_off();
+  Task<> dial(Contact peer);
   CommonAnchors::Links links() const;
   std::vector<CommonAnchors::Attendee> attendees(const RoundReport& round,
                                                  const Admission& admission,
@@ -55,6 +59,8 @@ class Reunion {
   const Donor& donor_;
   const RunPlan& plan_;
   CommonAnchors anchors_;
+  std::set<PeerId> dialled_;
+  TaskGroup dials_{network_.loop()};
 };
 
 }  // namespace moshpit
