@@ -67,12 +67,14 @@ Task<> measure_open_port(Network& network, MeasuredBandwidth& bandwidth, Group g
   bandwidth.learn(up, down.bytes_per_second() > 0 ? down : up);
 }
 
-double best_claim_of_others(const Group& group) {
+void learn_direct(const Round& round, const Group& group, double part, MeasuredBandwidth& bandwidth,
+                  SmallRoundRate& small_rounds) {
+  bandwidth.learn(round.traffic().up(), round.traffic().down(), part);
   std::uint64_t best = 0;
   for (std::size_t member = 0; member < group.bandwidths.size(); ++member) {
     if (member != group.self) best = std::max(best, group.bandwidths[member]);
   }
-  return static_cast<double>(best);
+  small_rounds.learn(round.start(), static_cast<double>(best));
 }
 
 // False if the round measures this peer as one without relayed members would.
@@ -186,9 +188,8 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   // Deadlines follow what a peer says of its line: one that never owns anything, or came to no end,
   // takes what it has seen as it is.
   const bool compares = group.members[group.self].is_host() && round->reducer().finished();
-  const bool is_mixed = learn_beside_relays(network_, tasks_, bandwidth_, group, traffic);
-  if (!is_mixed) bandwidth_.learn(traffic.up(), traffic.down(), compares ? part : 1);
-  if (!is_mixed) small_rounds_.learn(round->start(), best_claim_of_others(group));
+  if (!learn_beside_relays(network_, tasks_, bandwidth_, group, traffic))
+    learn_direct(*round, group, compares ? part : 1, bandwidth_, small_rounds_);
   if (round->reducer().finished()) go_on_answering(std::move(round));
   co_return report;
 }

@@ -25,7 +25,8 @@ Task<std::optional<Result<Bytes>>> PieceFetcher::fetch(Request request) {
       co_return std::nullopt;
     }
     choice_.insist(loop.now());
-    answer = co_await ask_donor(&request, true);
+    auto insisted = co_await ask_donor(&request, true);
+    answer = std::move(insisted);
   }
   choice_.ended(loop.now());
   co_return std::move(answer);
