@@ -42,6 +42,9 @@ TEST_F(ReferralsTest, FifteenNewcomersTakeLessThanThreeTimesAsLongAsOne) {
   std::vector<Member*> newcomers(15);
   for (Member*& newcomer : newcomers) newcomer = &company->add();
   EXPECT_LT(seconds_until_all_have_it(newcomers), 3 * of_one);
+  const std::uint64_t uploaded = company->first->participant.network().counters().bytes_sent;
+  EXPECT_GE(static_cast<double>(uploaded), model_bytes);
+  EXPECT_LT(static_cast<double>(uploaded), 3 * model_bytes);
 }
 
 TEST_F(ReferralsTest, NobodyStaysBehindASlowPeerWhileTheDonorHasBandwidthToSpare) {
