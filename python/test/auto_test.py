@@ -72,6 +72,19 @@ class AutoTest(OptimizerRuns):
             self.assertEqual(optimizer.steps_done, 150)
             self.assert_close(weights(model), plain_weights(150), 0)
 
+    def test_a_lone_peer_keeps_a_last_step_that_takes_long(self):
+        def slow_at_the_end(model):
+            inner = adam(model)
+            inner.register_step_pre_hook(lambda *_: time.sleep(0.3 if done == 29 else 0))
+            return inner
+
+        for _ in range(4):  # an average may or may not begin during that step
+            model = small_model()
+            with by_default(model, 30, slow_at_the_end) as optimizer:
+                for done in range(30):
+                    step(model, optimizer, batch_of(done))
+            self.assert_close(weights(model), plain_weights(30), 0)
+
     def test_peers_learn_from_each_other_and_end_equal(self):
         def loss(model, index, done):
             x = batch_of(index, done).to(model[1].weight.dtype)

@@ -46,7 +46,7 @@ AutoDriver::Wait AutoDriver::advance() {
     }
     if (!is_running_) return {};
     const RunSeen run = host_.run();
-    if (training_.is_over(run)) return wait_to_close(run.now);
+    if (training_.is_over(run)) return wait_to_close(run);
     const std::optional<Time> due = training_.due_at(run);
     if (!due || *due > run.now) return {due};
     begin_step(run);
@@ -54,11 +54,13 @@ AutoDriver::Wait AutoDriver::advance() {
 }
 
 // The other peers do not wait for a long batch or a validation of this one.
-AutoDriver::Wait AutoDriver::wait_to_close(Time now) {
-  if (!closes_at_) host_.works_for(training_.wait_before_closing());
-  const Time due = closes_at_.value_or(now + training_.wait_before_closing());
+AutoDriver::Wait AutoDriver::wait_to_close(const RunSeen& run) {
+  const std::optional<Duration> wait = training_.wait_before_closing(run);
+  if (!wait) return {};
+  if (!closes_at_) host_.works_for(*wait);
+  const Time due = closes_at_.value_or(run.now + *wait);
   closes_at_ = due;
-  return {due, due <= now};
+  return {due, due <= run.now};
 }
 
 void AutoDriver::begin_step(const RunSeen& run) {

@@ -85,7 +85,7 @@ class AutoDriver {
  private:
   void begin_step(const RunSeen& run);
   void settle_step(Result<StepOutcome> outcome);
-  Wait wait_to_close(Time now);
+  Wait wait_to_close(const RunSeen& run);
   void tell_of(StepReport report);
 
   AutoTraining& training_;

@@ -181,6 +181,11 @@ bool AutoTraining::is_over(const Run& run) const {
   return has_agreed_on_end() || std::max(steps_begun() + 1, run.newest_step) >= plan_.steps;
 }
 
+std::optional<Duration> AutoTraining::wait_before_closing(const Run& run) const {
+  if (!timetable_.has_company() && run.newest_step <= steps_begun()) return std::nullopt;
+  return timetable_.wait_before_closing();
+}
+
 void AutoTraining::prepare_closing() {
   if (has_agreed_on_end()) replica_.skip_to(plan_.steps - 1);
   timetable_.end();

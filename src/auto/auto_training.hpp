@@ -68,7 +68,8 @@ class AutoTraining {
   // False if there is none to load.
   bool take_up_arrival(Time now);
   // How long this side lets the training side come to the closing steps, before it makes them.
-  Duration wait_before_closing() const { return timetable_.wait_before_closing(); }
+  // They leave out the work that is not packed yet. So there is no limit if no other peer waits.
+  std::optional<Duration> wait_before_closing(const Run& run) const;
 
   // --- either side ---
 

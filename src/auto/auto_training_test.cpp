@@ -101,6 +101,22 @@ TEST_F(TrainingWithAPartner, StepsThatWereNotPackedHaveNoWeightInTheLastAverage)
   EXPECT_EQ(last.value_or(StepRequest()).weight, samples);
 }
 
+TEST_F(TrainingWithAPartner, OnlyOtherPeersLimitTheWaitForTheLastWork) {
+  train();
+  EXPECT_EQ(training.wait_before_closing({}), std::nullopt);
+  EXPECT_NE(training.wait_before_closing({.newest_step = training.plan().steps}), std::nullopt);
+}
+
+TEST_F(TrainingWithAPartner, TheWaitForTheLastWorkCoversPackingIt) {
+  train();
+  StepOutcome outcome = outcome_of(training.begin({}), true);
+  Review review = *outcome.review;
+  review.provenance.tempo = Tempo{.costs = {.local_step = 0.1, .copying = 7, .has_company = true}};
+  outcome.review = std::make_shared<const Review>(std::move(review));
+  training.end_turn(std::move(outcome), {});
+  EXPECT_GT(training.wait_before_closing({}), from_seconds(7.1));
+}
+
 // Another peer may still begin the step early, and old work would be all that this one gives.
 TEST_F(TrainingWithAPartner, PackedWorkStaysFreshWhenItsTurnIsPutOff) {
   train();

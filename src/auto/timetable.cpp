@@ -55,7 +55,7 @@ bool Timetable::is_last(std::uint64_t position) const {
 // that has missed its turn is packed at once, so that it cannot miss them all.
 FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
   // Work for the last average is packed early only by a peer that may be too late for it.
-  const bool is_punctual = !is_outside && meter_.longest_local_step() < wait_before_closing();
+  const bool is_punctual = !is_outside && meter_.longest_local_step() < wait_for_batch();
   if (is_punctual && saves_work() && !is_at_the_end()) return {};
   const Duration step = between_steps();
   const Time horizon = now + meter_.local_step() * 9 / 8 + period() / (4 * plan_.fragments);
@@ -176,8 +176,12 @@ bool Timetable::saves_work() const {
   return has_company() && saves_work_for_the_end(position_, last_position(plan_), period);
 }
 
-Duration Timetable::wait_before_closing() const {
+Duration Timetable::wait_for_batch() const {
   return std::chrono::milliseconds(100) + from_seconds(agreed_ ? 2 * agreed_->costs.local_step : 0);
+}
+
+Duration Timetable::wait_before_closing() const {
+  return wait_for_batch() + from_seconds(agreed_ ? 2 * agreed_->costs.copying : 0);
 }
 
 void Timetable::turn_ended(const StepOutcome& outcome, Duration computing) {

@@ -60,6 +60,7 @@ class Timetable {
   Tempo tempo(std::uint32_t fragment, Time now) const;
   // Whether that turn is to leave the work waiting, for the last average.
   bool saves_work() const;
+  // For the caller to end its batch, and to pack its last work.
   Duration wait_before_closing() const;
   void turn_ended(const StepOutcome& outcome, Duration computing);
   // A step has come back without rounds, so the one after `latest_step` is still to be made.
@@ -92,6 +93,7 @@ class Timetable {
 
  private:
   Duration period() const;
+  Duration wait_for_batch() const;
   Duration between_steps() const;
   bool may_overlap(const RunSeen& run, std::uint64_t next) const;
   Time earliest_turn(std::uint32_t fragment) const;
