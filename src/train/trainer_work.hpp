@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <cmath>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -15,6 +14,7 @@
 #include "moshpit/peer.hpp"
 #include "moshpit/trained_model.hpp"
 #include "train/goodput_clock.hpp"
+#include "train/smoothed_loss.hpp"
 
 namespace moshpit {
 
@@ -66,23 +66,14 @@ class TrainerWork {
     peer_.publish_time_use(time_use());
   }
 
-  void note_loss(double loss) {
-    if (!std::isfinite(loss)) return;
-    loss_ += (loss - loss_) / static_cast<double>(std::min(++losses_, losses_smoothed));
-  }
-  std::optional<double> smoothed_loss() const {
-    return losses_ >= losses_smoothed ? std::optional(loss_) : std::nullopt;
-  }
+  void note_loss(double loss) { loss_.add(loss, status().position); }
+  std::optional<double> smoothed_loss() const { return loss_.value(); }
 
  private:
-  // So that no lucky batch becomes the best loss that a checkpoint records.
-  static constexpr std::uint64_t losses_smoothed = 20;
-
   Peer& peer_;
   GoodputClock clock_;
   Time publishes_again_{};
-  std::uint64_t losses_ = 0;
-  double loss_ = 0;
+  SmoothedLoss loss_;
 };
 
 std::unique_ptr<TrainerWork> make_inline_work(Peer& peer, const TrainedModel& model);
