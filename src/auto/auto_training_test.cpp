@@ -147,6 +147,24 @@ TEST_F(TrainingWithAPartner, TheReportedPeriodIsTheOneThatTheTurnsHad) {
   EXPECT_NEAR(training.cadence().value_or(Cadence()).period_in_steps(), 100, 1e-6);
 }
 
+TEST_F(TrainingWithAPartner, AMemberThatHasLeftSetsThePeriodNoLonger) {
+  for (const std::size_t members : {3, 2}) {
+    train();
+    StepOutcome outcome = outcome_of(training.begin({}), true);
+    RoundReport& round = outcome.report.rounds[0];
+    round.members.resize(members);
+    round.grid = Grid::fitting(members, 16);
+    round.bytes_sent = 1000;
+    round.reducing = from_seconds(members == 3 ? 60 : 0.1);
+    Review review = *outcome.review;
+    review.provenance.tempo = Tempo{.costs = {.sending = 60, .has_company = true}};
+    outcome.review = std::make_shared<const Review>(std::move(review));
+    training.end_turn(std::move(outcome), {});
+    const Duration period = training.timetable().cadence().value_or(Cadence()).period;
+    EXPECT_EQ(period < from_seconds(1), members == 2);
+  }
+}
+
 // The other side of a partition may have made many more steps.
 TEST_F(TrainingWithAPartner, LocalWorkOutlastsAJumpOfTheStepNumber) {
   EXPECT_TRUE(keeps_work_after(60, 3));

@@ -33,9 +33,11 @@ void CostMeter::exchanged(Duration took, std::size_t handed_over) {
 
 // The member that has left may have set the pace. The groups of a grid change all the time.
 void CostMeter::follow_group(const RoundReport& round) {
+  steps_with_old_costs_ = std::max(0, steps_with_old_costs_ - 1);
   if (round.outcome != RoundOutcome::averaged || round.grid.dimensions() > 1) return;
   if (round.members.size() >= std::exchange(members_, round.members.size())) return;
   forget_group();
+  steps_with_old_costs_ = 2;  // this one, and the one that overlaps with it
 }
 
 void CostMeter::forget_group() {

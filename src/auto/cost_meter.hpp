@@ -21,6 +21,8 @@ class CostMeter {
   void exchanged(Duration took, std::size_t handed_over);
   // `computing`: the time that it took to begin and to settle a step.
   void step_ended(const StepOutcome& outcome, Duration computing);
+  // Whether a member has left so recently that the others' costs may still be those with it.
+  bool has_group_shrunk() const { return steps_with_old_costs_ > 0; }
   // The members whose links it has measured may have left.
   void forget_group();
   void set_packs_on_device(bool packs) { packs_on_device_ = packs; }
@@ -43,6 +45,7 @@ class CostMeter {
   double fragments_;
   bool packs_on_device_ = false;
   bool has_free_core_ = false;
+  int steps_with_old_costs_ = 0;
   std::size_t members_ = 0;
   std::optional<Time> latest_local_step_;
   Duration longest_local_step_{0};

@@ -191,9 +191,18 @@ void Timetable::turn_ended(const StepOutcome& outcome, Duration computing) {
   if (!outcome.report.rounds.empty() && outcome.review->provenance.tempo) {
     const Tempo& tempo = agreed_.emplace(*outcome.review->provenance.tempo);
     reach(tempo.position);
-    if (!outcome.review->is_outside) meter_.step_ended(outcome, computing);
+    if (!outcome.review->is_outside) measure(outcome, computing);
   }
   if (is_at_the_end()) hurry();
+}
+
+// The agreed costs are from before the step. After a slow member has left, they would put off the
+// next step by its period.
+void Timetable::measure(const StepOutcome& outcome, Duration computing) {
+  meter_.step_ended(outcome, computing);
+  const double sending = meter_.costs().sending;
+  if (!agreed_ || !meter_.has_group_shrunk() || sending == 0) return;
+  agreed_->costs.sending = std::min(agreed_->costs.sending, sending);
 }
 
 void Timetable::state_arrived(std::uint64_t step, bool keeps_work, Time now) {
