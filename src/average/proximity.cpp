@@ -109,6 +109,13 @@ std::vector<PeerId> Proximity::neighbors() const {
   return near;
 }
 
+bool Proximity::is_measuring() const {
+  return largest_probe_ > 0 && std::ranges::any_of(peers_, [this](const auto& entry) {
+           const Distance& one = entry.second;
+           return is_linked(one) && one.tries < least_tries && one.failures == 0;
+         });
+}
+
 double Proximity::share_of_site() const {
   const std::size_t near = neighbors().size();
   const auto all = std::ranges::count_if(peers_, [&](auto& one) { return is_linked(one.second); });

@@ -49,6 +49,8 @@ class Proximity {
   void failed(const Probe& probe, Time now);
 
   std::vector<PeerId> neighbors() const;
+  // Whether a peer that answers has had too few tries, so that neighbors() may be incomplete.
+  bool is_measuring() const;
   // Of the connected trainers and this one. 0 if it has no neighbor.
   double share_of_site() const;
 

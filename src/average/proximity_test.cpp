@@ -72,6 +72,18 @@ TEST(Proximity, AFarPeerHoldsUpNoProbeAndLargeProbesTakeTurns) {
   EXPECT_FALSE(proximity.next(now));
 }
 
+TEST(Proximity, MeasuringEndsWhenEachPeerHasHadItsTriesOrHasFailed) {
+  Proximity proximity;
+  const std::vector peers{numbered_peer(0), numbered_peer(1)};
+  proximity.see(peers, Time{1s});
+  proximity.failed({peers[0]}, Time{1s});
+  for (int tries = 0; tries < 4; ++tries) {
+    EXPECT_TRUE(proximity.is_measuring());
+    proximity.answered({peers[1]}, 0, 300ms, Time{1s});
+  }
+  EXPECT_FALSE(proximity.is_measuring());
+}
+
 TEST(Proximity, ALimitedLinkOrATinyModelGetsOnlyEmptyProbes) {
   EXPECT_EQ(Proximity::largest_probe(1e6, 0), Proximity::probe_sizes.back());
   EXPECT_EQ(Proximity::largest_probe(1e3, 0), 0U);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 #include <fmt/format.h>
 #include <memory>
@@ -248,11 +249,13 @@ Task<bool> AttendanceDriver::come_near(Replayer& replayer) {
   co_return false;
 }
 
-// The machines of a site share their link while they catch up, but not in the rounds.
+// The machines of a site share their link while they catch up, but not in the rounds. The download
+// delays the probes, so the site may not be known yet.
 void AttendanceDriver::give_up_or_slow_down(Replay& replay) {
   const auto machines = static_cast<double>(sites_.proximity().neighbors().size() + 1);
-  if (!is_site_worth(replay.steps_for_results(now()) / machines)) return attendance_.fell_behind();
-  replay.ask_for_longer_period();
+  const double steps = replay.steps_for_results(now());
+  if (is_site_worth(steps / machines)) return replay.ask_for_longer_period();
+  if (std::isinf(steps) || !sites_.proximity().is_measuring()) attendance_.fell_behind();
 }
 
 Task<bool> AttendanceDriver::draw_level(Replayer& replayer) {
