@@ -1,6 +1,7 @@
-// Trains in auto mode on 4, 16 and 64 simulated peers. The exit code is 1 unless each larger fleet
-// reaches the final loss of the smallest one sooner; 64 peers may be level with 16.
-//   check_scaling SEED STEPS [--slow-links]
+// Trains in auto mode on 4, 16 and 64 simulated peers, or on three other numbers of at least 4. The
+// exit code is 1 unless each larger fleet reaches the final loss of the smallest one sooner; the
+// third may be level with the second.
+//   check_scaling SEED STEPS [PEERS PEERS PEERS] [--slow-links]
 // The loss is that of the weights that four of the peers train with, not of a mean of all peers. It
 // swings by a third from second to second, so each figure is the mean of the last five seconds.
 #include <algorithm>
@@ -41,10 +42,10 @@ std::vector<double> losses_of(FleetOptions options, std::size_t peers, double ta
   return losses;
 }
 
-int check(const FleetOptions& options) {
+int check(const FleetOptions& options, const std::vector<std::size_t>& fleets) {
   double target = 0;
   std::vector<double> times;
-  for (const std::size_t peers : {4, 16, 64}) {
+  for (const std::size_t peers : fleets) {
     const std::vector<double> losses = losses_of(options, peers, target);
     if (times.empty()) target = losses.back();
     const auto reached = std::ranges::find_if(losses, [&](double loss) { return loss <= target; });
@@ -63,12 +64,14 @@ int main(int argc, char** argv) {
   std::vector<std::string> words(argv + 1, argv + argc);
   moshpit::sim::FleetOptions options;
   if (std::erase(words, "--slow-links") > 0) options.network = moshpit::sim::slow_links();
-  if (words.size() != 2) {
-    fmt::print(stderr, "Usage: check_scaling SEED STEPS [--slow-links]\n");
+  std::vector<std::size_t> fleets{4, 16, 64};
+  for (std::size_t i = 0; words.size() == 5 && i < 3; ++i) fleets[i] = std::stoull(words[2 + i]);
+  if ((words.size() != 2 && words.size() != 5) || std::ranges::min(fleets) < 4) {
+    fmt::print(stderr, "Usage: check_scaling SEED STEPS [PEERS PEERS PEERS] [--slow-links]\n");
     return 2;
   }
   options.seed = std::stoull(words[0]);
   options.steps =
       std::max<std::uint64_t>(moshpit::sim::steps_between_losses, std::stoull(words[1]));
-  return moshpit::sim::check(options);
+  return moshpit::sim::check(options, fleets);
 }
