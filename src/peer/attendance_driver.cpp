@@ -222,6 +222,7 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
     if (is_level) downloaded_ = replayer.replay().progress(now());
     if (is_level) state = replayer.replay().take();
   }
+  if (state && replayer.replay().bytes_of_weights() > 0) reunion_.forget_anchors();
   bytes_of_weights_ += replayer.replay().bytes_of_weights();
   replayer_.reset();
   co_return state;

@@ -39,6 +39,8 @@ class Reunion {
   void lend_to(const PeerId& peer) { anchors_.lend_to(peer); }
   // This peer has downloaded them. So may any other that is linked.
   void state_downloaded();
+  // The kept anchors are no ancestors of downloaded weights, which may be those of another side.
+  void forget_anchors() { anchors_.clear(); }
   void replace(const Values& part, const Values& copy) { anchors_.replace(part, copy); }
 
   bool can_merge() const { return anchors_.keeps_any(); }
