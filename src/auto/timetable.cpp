@@ -11,6 +11,8 @@ namespace {
 constexpr double least_share_of_samples = 0.1;
 // Before a peer's first average. By then the others have updates to compare its own with.
 constexpr std::uint64_t first_steps = 3;
+// A single round must be so many times faster than the agreed costs, to be believed.
+constexpr double beyond_noise = 4;
 
 }  // namespace
 
@@ -202,7 +204,7 @@ void Timetable::measure(const StepOutcome& outcome, Duration computing) {
   meter_.step_ended(outcome, computing);
   const double sending = meter_.costs().sending;
   if (!agreed_ || !meter_.has_group_shrunk() || sending == 0) return;
-  agreed_->costs.sending = std::min(agreed_->costs.sending, sending);
+  if (agreed_->costs.sending > beyond_noise * sending) agreed_->costs.sending = sending;
 }
 
 void Timetable::state_arrived(std::uint64_t step, bool keeps_work, Time now) {
