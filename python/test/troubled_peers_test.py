@@ -78,13 +78,13 @@ class TroubledPeersTest(OptimizerRuns):
 
         def slow(run):
             with self.assertLogs("moshpit", "INFO") as logged:
-                result = train(2, run, 900, min_peers=1, bandwidth="64000/2000000")
+                result = train(2, run, 1200, min_peers=1, bandwidth="64000/2000000")
             self.assertIn("through one other peer", "".join(logged.output))
             return result
 
-        first = Process(lambda: train(0, None, 900, invite, min_peers=1))
+        first = Process(lambda: train(0, None, 1200, invite, min_peers=1))
         run = invites.get(timeout=60)
-        peers = first, Process(lambda: train(1, run, 900, min_peers=1)), Process(slow, run)
+        peers = first, Process(lambda: train(1, run, 1200, min_peers=1)), Process(slow, run)
         results = [peer.result() for peer in peers]
         self.assertTrue(results[0]["weights"] == results[2]["weights"])
         self.assertGreaterEqual(results[2]["model_bytes_received"], 4 * len(results[2]["weights"]))
