@@ -219,7 +219,7 @@ TEST_F(SitesTest, AveragesGoOnSoonAfterAnOutage) {
   start({0, 1, 2}, 4e7);
   for (const Duration lasts : {9s, 14s, 21s}) {
     cut_off_from(2, lasts);
-    fleet->run_for(4s);  // a dial that began in the outage takes up to 3 s
+    fleet->run_for(3s);
     EXPECT_EQ(group, 3U) << seconds(lasts);
     fleet->run_for(10s);
   }

@@ -9,6 +9,9 @@ namespace {
 // Long enough for the rounds to repair a replica. Meanwhile a peer makes no new detour, and a
 // replay waits for a donor that is being repaired.
 constexpr Duration time_to_repair = std::chrono::seconds(10);
+// While a peer asks for a replay, quick members move on to another fragment, and its step comes back.
+// If it asked again for the next one, it would be late each time.
+constexpr Duration answers_last = std::chrono::seconds(1);
 // Before a follower tries the rounds again. It doubles each time, because a trial costs everybody.
 constexpr Duration least_following = std::chrono::seconds(15);
 // A follower exchanges the model at most once in so many periods, which spares its sponsor's link.
@@ -54,7 +57,9 @@ bool Attendance::needs_detour(const Step& step, const Moment& moment) const {
   if (!step.is_periodic) return false;
   if (state_ != State::member || detour_.phase != Phase::none) return true;
   if (must_stay(moment.now) || is_ending(moment) || !moment.has_company) return false;
-  return moment.has_slow_link || footing_.is_in_doubt(step.number - under_way_);
+  const bool has_just_asked = is_idle() && moment.now < trusts_answers_until_;
+  return moment.has_slow_link ||
+         (!has_just_asked && footing_.is_in_doubt(step.number - under_way_));
 }
 
 // --- a member ---
@@ -63,6 +68,7 @@ bool Attendance::needs_detour(const Step& step, const Moment& moment) const {
 Attendance::Duties Attendance::step_ended(const StepReport& report, bool differs,
                                           const Moment& moment) {
   const bool is_common = footing_.step_ended(report) && !differs;
+  trusts_answers_until_ = {};
   unproven_ = is_common ? std::max(unproven_, 1U) - 1 : fragments_;
   return {.shares_result = is_common,
           .serves = unproven_ == 0 && !must_stay(moment.now) && !moment.has_slow_link,
@@ -120,6 +126,7 @@ Attendance::Arrival Attendance::end_detour(bool has_state, const Moment& moment)
   const bool has_come_in = state_ == State::catching_up && !is_ending(moment);
   const bool goes_on = state_ == State::member && !has_state;
   if (has_come_in) state_ = State::member;
+  if (goes_on && moment.has_company) trusts_answers_until_ = moment.now + answers_last;
   detour_ = {.phase = has_state ? Phase::brought_state : Phase::none};
   if (has_state) {
     footing_ = {};

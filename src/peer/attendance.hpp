@@ -150,6 +150,7 @@ class Attendance {
   std::uint32_t under_way_ = 0;  // steps, in the rounds or on a detour
   std::uint32_t unproven_ = 0;   // fragments that no group has compared since a step went wrong
   Time stays_until_{};           // in the rounds, because there was no other way
+  Time trusts_answers_until_{};  // that no member has a replay for it
   Time follows_since_{};
   Duration follows_for_{0};  // at least
   Time latest_closing_step_{};

@@ -112,6 +112,17 @@ TEST_F(Attending, AStepWithoutMostMembersPutsAPeerInDoubt) {
   EXPECT_EQ(begin_step(4), Route::rounds);
 }
 
+// The members have moved on to another fragment while it asked, so the step came back.
+TEST_F(Attending, APeerThatHasAskedInVainGoesStraightToItsNextStep) {
+  begin_detour(10);
+  EXPECT_TRUE(end_detour(false).goes_on);
+  peer.step_left();
+  EXPECT_EQ(begin_step(12), Route::rounds);
+  peer.step_left();
+  at.now += 2s;
+  EXPECT_EQ(begin_step(50), Route::detour);
+}
+
 TEST_F(Attending, APeerWithoutCompanyAsksNobody) {
   at.has_company = false;
   EXPECT_EQ(begin_step(5), Route::rounds);
