@@ -9,8 +9,8 @@ namespace {
 // Long enough for the rounds to repair a replica. Meanwhile a peer makes no new detour, and a
 // replay waits for a donor that is being repaired.
 constexpr Duration time_to_repair = std::chrono::seconds(10);
-// While a peer asks for a replay, quick members move on to another fragment, and its step comes back.
-// If it asked again for the next one, it would be late each time.
+// While a peer asks for a replay, quick members move on to another fragment, and its step comes
+// back. If it asked again for the next one, it would be late each time.
 constexpr Duration answers_last = std::chrono::seconds(1);
 // Before a follower tries the rounds again. It doubles each time, because a trial costs everybody.
 constexpr Duration least_following = std::chrono::seconds(15);
