@@ -62,6 +62,11 @@ class _Run:
     def steps_of(self, rank: int, since: float = 0) -> list[tally.Step]:
         return [step for step in self.steps[self._peers[rank]] if step.time >= since]
 
+    def models_received_later(self) -> float:
+        """By all processes, after their first steps."""
+        return sum(steps[-1].models_received - steps[0].models_received
+                   for steps in self.steps.values() if steps)
+
     def _address(self, rank: int) -> str:
         return f"{self._cluster.hosts[rank].address}:{_PORT}"
 
@@ -114,13 +119,12 @@ def _report_calm(run: _Run, hosts: Cluster, seconds: float) -> None:
 
 
 def _has_passed(run: _Run) -> bool:
-    later = [steps[-1].models_received - steps[0].models_received
-             for steps in run.steps.values() if steps]
+    later = run.models_received_later()
     first = [steps[0].models_received for steps in run.steps.values() if steps]
     models = len(set(run.digests.values()))
     print(f"final models: {models}. Whole models received before a process trained: at most "
-          f"{max(first):.2f}; afterwards: {sum(later):.2f} in all")
-    return models == 1 and sum(later) == 0
+          f"{max(first):.2f}; afterwards: {later:.2f} in all")
+    return models == 1 and later == 0
 
 
 def _run(options: argparse.Namespace) -> bool:
@@ -135,7 +139,10 @@ def _run(options: argparse.Namespace) -> bool:
         _report_calm(run, hosts, options.interval)
         chance, waits = random.Random(options.seed), []
         for fault in range(1, int(options.seconds // options.interval) - 1):
+            before = run.models_received_later()
             waits += _make_fault(run, hosts, fault % _KILL_EVERY == 0, chance, options.interval)
+            if models := run.models_received_later() - before:
+                print(f"  running processes have received {models:.2f} whole models")
         while len(run.digests) < _MACHINES:
             run.watch(1)
     if waits:
