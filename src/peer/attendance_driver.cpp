@@ -223,6 +223,7 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
     if (is_level) state = replayer.replay().take();
   }
   if (state && replayer.replay().bytes_of_weights() > 0) reunion_.forget_anchors();
+  if (state && reunion_.can_merge()) reunion_.replayed_from(attendance_.footing().base());
   bytes_of_weights_ += replayer.replay().bytes_of_weights();
   replayer_.reset();
   co_return state;
