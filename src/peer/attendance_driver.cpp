@@ -130,6 +130,7 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
   }
   server_.set_open(duties.serves);
   if (!duties.keeps_follower) server_.dismiss_follower();
+  if (server_.follower_ends_run()) review.provenance.ends_run = true;
   review.follower_work = server_.step_ended(report, review.provenance);
 }
 
