@@ -8,6 +8,7 @@ one process with four times the batch, whose time says nothing.
 
 import argparse
 import gzip
+import logging
 import multiprocessing
 import os
 import signal
@@ -85,7 +86,8 @@ def read_passages(books: list[Path]) -> Passages:
         data = gzip.decompress(book.read_bytes()) if book.suffix == ".gz" else book.read_bytes()
         text = data.decode(errors="replace")[:200_000]
         tokens = torch.tensor(tokenizer(text, add_special_tokens=False, verbose=False)["input_ids"])
-        passages += [{"input_ids": one, "labels": label} for one in tokens.unfold(0, TOKENS, TOKENS)]
+        passages += [{"input_ids": one, "labels": label}
+                     for one in tokens.unfold(0, TOKENS, TOKENS)]
     order = torch.randperm(len(passages), generator=torch.Generator().manual_seed(0))
     return [passages[i] for i in order]
 
@@ -95,7 +97,7 @@ def train(job: Job, samples: Any, results: Any) -> None:
     model = Classifier(1 + max(one["labels"] for one in job.training))
     pace = Pace(job, samples)
     with tempfile.TemporaryDirectory() as output:
-        trainer = transformers.Trainer(model, transformers.TrainingArguments(
+        trainer: Any = transformers.Trainer(model, transformers.TrainingArguments(
             output, num_train_epochs=EPOCHS, per_device_train_batch_size=job.batch, seed=job.seed,
             learning_rate=2e-4, save_strategy="no", disable_tqdm=True, use_cpu=True,
             per_device_eval_batch_size=64), train_dataset=job.training, callbacks=[pace])
@@ -140,7 +142,7 @@ def main() -> None:
     options = parser.parse_args()
     os.environ["TOKENIZERS_PARALLELISM"] = "false"  # threads do not survive a fork
     torch.set_num_threads(1)
-    transformers.logging.set_verbosity_error()
+    logging.getLogger("transformers").setLevel(logging.ERROR)
     try:
         passages = read_passages(options.books)
     except OSError as error:

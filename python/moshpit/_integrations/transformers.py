@@ -138,15 +138,16 @@ class TransformersRun(TrainerCallback):
                      **_: Any) -> None:
         assert self.optimizer is not None
         self.optimizer.close()
-        if args.output_dir != self._output_dir and self._on_rank_0(output_dir.is_claimed):
+        if str(args.output_dir) != self._output_dir and self._on_rank_0(output_dir.is_claimed):
             args.output_dir = self._output_dir  # whose machine is gone, perhaps without a model
 
     def _claim_output_dir(self, args: TrainingArguments) -> None:
-        self._output_dir = args.output_dir
-        args.output_dir = self._on_rank_0(output_dir.claim)
-        if args.output_dir != self._output_dir:
+        self._output_dir = str(args.output_dir)
+        own = self._on_rank_0(output_dir.claim)
+        if own != self._output_dir:
+            args.output_dir = own
             log.logger.info("Another machine writes to %s, so this one uses %s.", self._output_dir,
-                            args.output_dir)
+                            own)
 
     def _on_rank_0(self, function: Callable[[str], T]) -> T:
         assert self.optimizer is not None
