@@ -132,7 +132,7 @@ class Optimizer(Optimizers):
         if checkpoint_every is not None:
             positive_number("checkpoint_every", checkpoint_every)
         self._status = _Status()
-        self._is_busy = self._has_warned_of_end = self._is_late = False
+        self._is_busy = self._has_warned_of_end = False
         self._is_closed = True
         take_over(self, [model, *self.members], settings)
         self._patches = Patches()
@@ -148,7 +148,6 @@ class Optimizer(Optimizers):
                 self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
             self._wrap(model, stepping)
             self._membership = Membership(settings, self._model, self._ranks, checkpoint_every)
-            self._timeout = timeout
             self._start(timeout)
         except BaseException:
             self._close(no_save_because="it has failed to start")
@@ -202,9 +201,8 @@ class Optimizer(Optimizers):
 
         A machine that joins late gets it from another one. Use it for an EMA or a GradScaler.
         """
-        if self._is_late and not (self.finished or self._schedule.own_steps):
-            self._loop.fetch(name, lambda: self._ranks.run(
-                lambda: self._membership.download_loop(self._timeout), self._model))
+        if not self.finished:
+            self._loop.fetch(name)
         self._loop.remember(name, stateful)
 
     def batches(self, loader: Iterable[T]) -> Iterator[T]:
@@ -331,7 +329,10 @@ class Optimizer(Optimizers):
             self._loop.resume(saved, is_own)
         if saved or not self._feed.terms.started_the_run:  # a checkpoint of 0.2.0 gets none
             self._model.warm_up.begin()
-        self._is_late = self.steps_done > 0 and not self._feed.terms.started_the_run
+        if self.steps_done > 0 and not (self._feed.terms.started_the_run or self.finished):
+            own = weakref.proxy(self)
+            self._loop.join_late(
+                lambda: own._ranks.run(lambda: own._membership.download_loop(timeout), own._model))
         self.seed += self._feed.terms.machine_seed
         if self._prepared:
             self._prepared.redirect(self._step, self._patches)

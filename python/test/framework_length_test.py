@@ -9,6 +9,7 @@ import lightning
 import moshpit
 import torch
 import transformers
+from data_position_test import Stream
 from framework_resume_test import Value
 from lightning.pytorch.callbacks import EarlyStopping
 from lightning.pytorch.loggers import CSVLogger
@@ -134,7 +135,22 @@ def fit(folder, peers, options=None, **arguments):
             "epoch": trainer.current_epoch, "logged": logger.experiment.metrics_keys}
 
 
+class Scheduled(Value):
+    def configure_optimizers(self):
+        optimizer = super().configure_optimizers()
+        scheduler = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: min(step, 1))
+        return [optimizer], [{"scheduler": scheduler, "interval": "step"}]
+
+
 class Lightning(OptimizerRuns):
+    def test_the_schedule_of_a_stream_follows_the_samples(self):
+        model = Scheduled()
+        trainer = lightning.Trainer(max_epochs=1, gradient_clip_val=1, limit_val_batches=0,
+                                    barebones=True)
+        moshpit.attach(trainer, samples=50, listen="127.0.0.1:0")
+        trainer.fit(model, DataLoader(Stream(), 5))
+        self.assert_close(model.value, 0.09)
+
     def test_a_lone_machine_has_the_trainers_own_epochs(self):
         for arguments in ({}, {"accumulate_grad_batches": 7}, {"val_check_interval": 0.5}):
             ours = fit(self.folder(), 1, {"share_epochs": True}, **arguments)

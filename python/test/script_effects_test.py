@@ -152,7 +152,37 @@ class Ordinary(torch.optim.SGD):
         return loss
 
 
+class Closed(torch.optim.SGD):
+    def step(self):
+        super().step()
+
+
 class OneMachine(OptimizerRuns):
+    def test_a_bad_first_batch_or_a_step_without_a_closure_stops_nothing(self):
+        def trained(kind):
+            model = small_model()
+            with moshpit.Optimizer(model, kind(model.parameters(), 0.01), steps=5, batch_size=1,
+                                   listen="127.0.0.1:0") as optimizer:
+                def closure():
+                    optimizer.zero_grad()
+                    loss_of(model, batch_of(0) * factor).backward()
+
+                for factor in (torch.nan, 1, 1, 1, 1):  # noqa: B007
+                    optimizer.step(closure)
+            return weights(model)
+
+        with self.assertWarns(moshpit.TrainingWarning):
+            for kind in (Ordinary, Closed):
+                self.assert_close(trained(kind), trained(torch.optim.SGD))
+
+    def test_the_optimizer_may_hold_frozen_weights_of_any_type(self):
+        model = small_model()
+        model.base = torch.nn.Parameter(torch.ones(4).to(torch.float8_e4m3fn), requires_grad=False)
+        with start(model) as optimizer:
+            for _ in range(2):
+                step(model, optimizer, batch_of(0))
+            self.assertEqual(optimizer.steps_done, 2)
+
     def with_closure(self, kind, **options):
         model, calls = small_model(), []
         optimizer = kind(model.parameters(), 0.01)

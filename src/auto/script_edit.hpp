@@ -26,7 +26,9 @@ class ScriptEdit {
   explicit ScriptEdit(const RunPlan& plan) : period_(plan.fragments), timeout_(plan.overlap) {}
 
   // `step`: the latest averaging step that this peer has begun.
-  void happened(std::uint64_t step, std::uint64_t local_steps) { waiting_ = {step, local_steps}; }
+  void happened(std::uint64_t step, std::uint64_t local_steps) {
+    if (!waiting_) waiting_ = {step, local_steps};
+  }
   void step_ended(std::uint64_t step, bool most_have_edited, std::uint64_t local_steps);
 
   bool is_waiting() const { return waiting_.has_value(); }

@@ -68,7 +68,7 @@ def start(model: Any, optimizer: Any, options: dict[str, Any],
             per_step = max(options.get("target_batch", 0), own_batch)
             options["steps"] = math.ceil(alone.steps * own_batch / per_step)
     started = Optimizer(model, optimizer, **options)
-    if "samples" in options or not has_length:
+    if ("samples" in options or not has_length) and 0 < alone.steps < math.inf:
         started._schedule.pace = alone.steps / started.steps
         started._schedule.advance_to(started.steps_done)
     if shares is None and (has_length or is_collective):

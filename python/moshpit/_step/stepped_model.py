@@ -17,7 +17,7 @@ from moshpit._state import device_packer
 from moshpit._state.device_pass import Weights
 from moshpit._state.frozen import sample_of
 from moshpit._state.layout import Entry
-from moshpit._state.optimizer_list import members_of
+from moshpit._state.optimizer_list import members_of, stepped_by
 from moshpit._state.optimizer_state import is_a
 from moshpit._state.shards import gathered, is_sharded
 from moshpit._state.tensors import Vector, locations_of, release_pages
@@ -68,8 +68,10 @@ class SteppedModel(TorchModel):
                         self._wrapped.why_local)
 
     def watched(self) -> list[Tensor]:
-        """For edits. Only rank 0 has a Trainer to tell."""
-        return self._wrapped.parameters() if self._copier.holds_values else []
+        """For edits: those that change only within step(). Only rank 0 has a Trainer to tell."""
+        members = stepped_by(self._wrapped.inner) if self._copier.holds_values else []
+        return [one for member in members for group in member.param_groups
+                for one in group["params"] if one.requires_grad]
 
     def own_gradients(self) -> Gradients:
         self._trained = self._trained or self._parameters()
