@@ -78,15 +78,17 @@ Result<RunPlan> wanted_plan(const RunOptions& options, const Checkpoint* from, L
   return plan;
 }
 
-Result<Peer> open_peer(Course course, const RunOptions& options, const Output& output) {
+Result<Peer> open_peer(const Course& course, const std::optional<Invite>& premade,
+                       const RunOptions& options, const Output& output) {
   const ParticipationOptions& own = options.participation;
-  course.overtakes = course.overtakes || !options.resume.empty();
-  Entry entry{.options = own.peer, .while_waiting = telling_waits(output)};
+  if (!premade) return Peer::start_run(course.plan, own.peer, course.step);
+  Arrival arrival{.plan = course.plan,
+                  .checkpoint_step = course.step,
+                  .overtakes = course.overtakes || !options.resume.empty()};
   if (own.command->count(std::string("--") + adopted_setting) == 0) {
-    entry.adopted_settings = {adopted_setting};
+    arrival.adopted_settings = {adopted_setting};
   }
-  auto peer = enter(course, entry);
-  if (!course.invite) return peer;
+  auto peer = meet(*premade, arrival, own.peer, telling_waits(output));
   if (!peer) return with_preferred_names(peer.error());
   output.say(how_it_began(*peer, course.step, own.training.checkpoints));
   return peer;
@@ -131,7 +133,7 @@ int enter_run(const RunOptions& options, const std::optional<Invite>& premade,
   }
   if (course->has_changes) output.say(course->reason);
   const auto lock = FolderLock::take(own.training.checkpoints);
-  auto peer = lock ? open_peer(*course, options, output) : lock.error();
+  auto peer = lock ? open_peer(*course, premade, options, output) : lock.error();
   if (!peer) return output.fail(peer.error());
   Assignment assignment{learner->get(), own.settings, std::move(from)};
   if (auto fits = fit_to_run(assignment, *peer, options); !fits) return output.fail(fits.error());

@@ -185,19 +185,16 @@ class SharedFolder:
             if search.has_news():
                 return None
             course, last = decide(self._checkpoints.load_to_resume())
-            peer = Peer._enter(course, None, "", None, **options)
+            peer = Peer.start_run(course.plan, course.step, **options)
             file = self.folder / name_of(last.step if last else 0)
             with contextlib.ExitStack() as undo:
                 undo.callback(peer.leave)
                 if last:
                     self._checkpoints.fit(last, peer, steps)
-                is_live = course.action != "finished"  # or nobody needs to find this peer
-                if is_live and (search.has_news()
-                                or not self._registry.claim(search.runs + 1, peer.run)):
+                if search.has_news() or not self._registry.claim(search.runs + 1, peer.run):
                     return None
                 undo.pop_all()
-            if is_live:
-                self._presence = Presence(self._registry, peer, self._refresh)
+            self._presence = Presence(self._registry, peer, self._refresh)
         if course.has_changes:
             _log.warning("%s", course.reason)
         if last is None:

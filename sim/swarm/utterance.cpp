@@ -41,7 +41,6 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
-    case Protocol::extras:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -79,7 +78,6 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
-    case Protocol::extras:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -109,7 +107,6 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
-    case Protocol::extras:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:

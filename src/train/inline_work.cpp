@@ -42,8 +42,6 @@ class InlineWork final : public TrainerWork {
     tell_work();
     return report;
   }
-  void end_run() override { training_.end_run(); }
-  void weights_edited() override { training_.weights_edited(); }
   CheckpointSource checkpoint() override {
     CheckpointSource source = checkpoint_of(training_, model_, peer().plan());
     source.head.step = link_.checkpoint_step();
@@ -59,9 +57,7 @@ class InlineWork final : public TrainerWork {
             .local_steps = training_.local_steps(),
             .local_steps_given = training_.local_steps_given(),
             .dropped = training_.dropped(),
-            .batches_lost = training_.batches_lost(),
-            .samples = training_.samples().value(),
-            .throughput = training_.samples().throughput()};
+            .batches_lost = training_.batches_lost()};
   }
   std::vector<std::string> take_warnings() override { return training_.take_warnings(); }
 
@@ -98,7 +94,7 @@ class InlineWork final : public TrainerWork {
 
 std::vector<StepReport> InlineWork::after_batch(double samples) {
   absence_.is_back(RealLoop::now());
-  training_.add_batch(samples, RealLoop::since_boot());
+  training_.add_batch(samples);
   speed_.worked(samples, RealLoop::now() - batch_began_);
   tell_work();
   std::vector<StepReport> applied;
