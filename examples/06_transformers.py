@@ -11,10 +11,11 @@ import torch
 from transformers import AutoModelForCausalLM, AutoTokenizer, Trainer, TrainingArguments
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("text", type=pathlib.Path, help="a UTF-8 file; machines may use different ones")
+parser.add_argument("text", type=pathlib.Path, help="a UTF-8 file; with --steps, any for each")
 parser.add_argument("--model", default="distilbert/distilgpt2", help="a name or a folder")
 parser.add_argument("--lora", action="store_true", help="train and send only LoRA adapters")
-parser.add_argument("--steps", type=int, default=200)
+parser.add_argument("--epochs", type=float, default=1, help="of all machines together")
+parser.add_argument("--steps", type=int, default=-1, help="of each machine, in place of --epochs")
 parser.add_argument("--run", help="a shared folder or an invite")
 parser.add_argument("--min-peers", type=int, default=1)
 args = parser.parse_args()
@@ -29,10 +30,12 @@ data = [{"input_ids": piece, "labels": piece}
 training, held_out = data[:-8], data[-8:]
 
 trainer = Trainer(model, TrainingArguments(
-    "output", max_steps=args.steps, per_device_train_batch_size=2, warmup_steps=args.steps // 10,
-    learning_rate=2e-3 if args.lora else 1e-4, save_strategy="no", logging_steps=20),
+    "output", num_train_epochs=args.epochs, max_steps=args.steps, per_device_train_batch_size=2,
+    learning_rate=2e-3 if args.lora else 1e-4, warmup_steps=0.1, save_strategy="no",
+    logging_steps=20),
     train_dataset=training, eval_dataset=held_out)
-moshpit.attach(trainer, run=args.run, min_peers=args.min_peers)  # added
+moshpit.attach(trainer, share_epochs=args.steps < 0, run=args.run,  # added
+               min_peers=args.min_peers)
 before = trainer.evaluate()["eval_loss"]
 trainer.train()
 trainer.save_model()

@@ -10,8 +10,6 @@ import moshpit  # added
 import torch
 from torch.utils.data import DataLoader, TensorDataset
 
-STEPS = 300
-
 
 class Classifier(lightning.LightningModule):
     def __init__(self) -> None:
@@ -24,7 +22,8 @@ class Classifier(lightning.LightningModule):
 
     def configure_optimizers(self) -> Any:
         optimizer = torch.optim.AdamW(self.parameters())
-        scheduler = torch.optim.lr_scheduler.OneCycleLR(optimizer, 0.03, total_steps=STEPS)
+        steps = int(self.trainer.estimated_stepping_batches)
+        scheduler = torch.optim.lr_scheduler.OneCycleLR(optimizer, 0.03, total_steps=steps)
         return [optimizer], [{"scheduler": scheduler, "interval": "step"}]
 
 
@@ -32,8 +31,8 @@ lightning.seed_everything(0)
 points = torch.randn(4096, 2)
 data = TensorDataset(points, (points.norm(dim=1) > 1).long())
 model = Classifier()
-trainer = lightning.Trainer(max_steps=STEPS, gradient_clip_val=1.0, logger=False,
+trainer = lightning.Trainer(max_epochs=5, gradient_clip_val=1.0, logger=False,
                             enable_checkpointing=False)
-moshpit.attach(trainer, min_peers=2)  # added
+moshpit.attach(trainer, share_epochs=True, min_peers=2)  # added
 trainer.fit(model, DataLoader(data, 32, shuffle=True))
 print(f"done: loss {model.training_step(list(data.tensors)):.6f}")

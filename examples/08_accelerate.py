@@ -9,7 +9,7 @@ from accelerate import Accelerator
 from torch.nn.functional import cross_entropy
 from torch.utils.data import DataLoader, TensorDataset
 
-STEPS = 300
+STEPS = 600  # of one machine alone
 
 torch.manual_seed(0)
 points = torch.randn(4096, 2)
@@ -21,8 +21,8 @@ model, optimizer, loader, scheduler = accelerator.prepare(
     model, optimizer, DataLoader(TensorDataset(points, labels), 16, shuffle=True),
     torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, STEPS * accelerator.num_processes))
 
-run = moshpit.Optimizer(model, optimizer, steps=STEPS, batch_size=32,  # added
-                        scheduler=scheduler, min_peers=2)
+run = moshpit.Optimizer(model, optimizer, batch_size=32, scheduler=scheduler,  # added
+                        samples=STEPS * 32 * accelerator.num_processes, min_peers=2)
 for x, y in run.batches(loader):  # added, instead of the loops over epochs and batches
     with accelerator.accumulate(model):
         accelerator.backward(cross_entropy(model(x), y))

@@ -11,8 +11,9 @@ model = torch.nn.Sequential(torch.nn.Linear(2, 64), torch.nn.ReLU(), torch.nn.Li
 
 optimizer = moshpit.Optimizer(
     model, torch.optim.AdamW(model.parameters(), lr=0.01),
-    steps=1000, batch_size=32, min_peers=2,  # with run="FOLDER": checkpoints, and no invite to copy
-    scheduler=lambda inner: CosineAnnealingLR(inner, 1000), max_grad_norm=1.0)
+    samples=2000 * 32, batch_size=32,  # all machines together, so more of them end sooner
+    min_peers=2,                       # with run="FOLDER": checkpoints, and no invite to copy
+    scheduler=lambda inner: CosineAnnealingLR(inner, 2000), max_grad_norm=1.0)
 loader = DataLoader(data, 32, sampler=optimizer.sampler(data))
 with optimizer:                              # at the end all peers hold the same model
     for x, y in optimizer.batches(loader):   # repeats the loader until the run is over

@@ -59,7 +59,7 @@ Bytes checkpoint_file_of(ByteView input) {
     }
     header = encode(*decoded);
   }
-  Bytes start = to_bytes("moshpit checkpoint 4\n");
+  Bytes start = to_bytes("moshpit checkpoint 5\n");
   append_little_endian<std::uint64_t>(start, header.size());
   return joined({start, header, sha256(header), values});
 }

@@ -1,6 +1,7 @@
 // moshpit/lifecycle.hpp in Python, and the parts of a checkpoint. All of it is for the package.
 #include "moshpit/lifecycle.hpp"
 
+#include <algorithm>
 #include <array>
 #include <pybind11/stl/filesystem.h>
 
@@ -59,6 +60,10 @@ void add_course(py::module_& module) {
       .def_readonly("reason", &Course::reason)
       .def_readonly("has_changes", &Course::has_changes);
   module.def("_decide", &decide_for);
+  module.def("_default_mode", [](const std::optional<std::string>& invite) {
+    return default_mode(invite ? std::optional(value_or_raise(Invite::parse(*invite)))
+                               : std::nullopt);
+  });
   module.def("_fit_checkpoint", &fit_to_peer);
   module.def("_optimizer_steps_at", &optimizer_steps_at);
   module.def("_find_invite", [] {
@@ -82,11 +87,34 @@ void add_bulletins(py::module_& module) {
   });
 }
 
+void add_extras(py::module_& module) {
+  // Nothing if none of the connected ones among these peers sends any.
+  module.def(
+      "_download_extras",
+      [](PythonPeer& peer, const std::vector<std::string>& donors, Duration timeout) -> py::object {
+        std::optional<std::string> bytes;
+        {
+          const Unlocked others_run;
+          for (const PeerId& donor : peer.snapshot().connected) {
+            if (bytes || std::ranges::count(donors, donor.text()) == 0) continue;
+            if (auto got = peer.download_extras(donor, timeout)) bytes = *std::move(got);
+          }
+        }
+        return bytes ? py::object(py::bytes(*bytes)) : py::none();
+      });
+  module.def(
+      "_extras_are_wanted", [](const PythonPeer& peer) { return peer.extras_are_wanted(); },
+      py::call_guard<Unlocked>());
+  module.def("_offer_extras",
+             [](PythonPeer& peer, const py::bytes& bytes) { peer.offer_extras(bytes); });
+}
+
 }  // namespace
 
 void add_lifecycle(py::module_& module) {
   add_course(module);
   add_bulletins(module);
+  add_extras(module);
   module.def("_sections", &sections_of);
   module.def("_resized", &resized);
   py::class_<CheckpointPolicy>(module, "_CheckpointPolicy")

@@ -139,6 +139,9 @@ Every field below is also a keyword argument. Durations are in seconds.)")
                      "peers' and the run's recent ones. 0 disables the check.")
       .def_readwrite("steps", &RunPlan::steps,
                      "Averaging steps in the run; see steps_for(). 0 means no limit.")
+      .def_readwrite("samples", &RunPlan::samples,
+                     "The run ends when all peers together have trained on so many; see "
+                     "with_samples(). 0 means that only steps ends it.")
       .def_readwrite("min_peers", &RunPlan::members_to_begin,
                      "Trainer() waits for this many peers before the run's first step.")
       .def_readwrite("members_to_begin", &RunPlan::members_to_begin, "Alias of min_peers.")
@@ -176,6 +179,9 @@ Every field below is also a keyword argument. Durations are in seconds.)")
                      "The largest group size of a grid that adapts to the number of peers. 0 keeps "
                      "the grid fixed.")
       .def("__repr__", &described);
+  module.def("with_samples", &with_samples, py::arg("plan"), py::arg("samples"),
+             "Returns the plan of a run that ends when all peers together have trained on so many "
+             "samples. Not for collective mode.");
   module.def("steps_for", &steps_for, py::arg("plan"), py::arg("local_steps"),
              R"(Converts a number of batches per peer to a value for RunPlan.steps.
 

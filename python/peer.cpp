@@ -8,6 +8,7 @@
 #include <pybind11/stl/filesystem.h>
 #include <variant>
 
+#include "moshpit/lifecycle.hpp"
 #include "moshpit/meeting.hpp"
 #include "moshpit/typed_path.hpp"
 #include "python/conversions.hpp"
@@ -78,15 +79,8 @@ py::object join_run(const std::string& invite, const std::string& model, std::ui
 }
 
 // An exception of on_wait() or of a signal handler ends the wait, and is raised after it.
-py::object meet_run(const std::string& invite, std::optional<RunPlan> plan,
-                    std::uint64_t checkpoint_step, const std::string& model,
-                    const py::object& on_wait, bool overtakes, const py::kwargs& options) {
-  const auto chosen = with(PeerOptions(), options);
-  const Invite parsed = value_or_raise(Invite::parse(invite));
-  const Arrival arrival{.plan = std::move(plan),
-                        .checkpoint_step = checkpoint_step,
-                        .model = model,
-                        .overtakes = overtakes};
+template <class Open>
+py::object opened_after_wait(const py::object& on_wait, Open open) {
   std::exception_ptr raised;
   PyThreadState* const thread = PyThreadState_Get();
   const auto goes_on = [&](const std::string& news) {
@@ -101,11 +95,39 @@ py::object meet_run(const std::string& invite, std::optional<RunPlan> plan,
     return !raised;
   };
   try {
-    return with_advice(opened([&] { return meet(parsed, arrival, chosen, goes_on); }), chosen);
+    return opened([&] { return open(goes_on); });
   } catch (const py::error_already_set&) {
     if (raised) std::rethrow_exception(raised);
     throw;
   }
+}
+
+py::object meet_run(const std::string& invite, std::optional<RunPlan> plan,
+                    std::uint64_t checkpoint_step, const std::string& model,
+                    const py::object& on_wait, bool overtakes, const py::kwargs& options) {
+  const auto chosen = with(PeerOptions(), options);
+  const Invite parsed = value_or_raise(Invite::parse(invite));
+  const Arrival arrival{.plan = std::move(plan),
+                        .checkpoint_step = checkpoint_step,
+                        .model = model,
+                        .overtakes = overtakes};
+  const auto open = [&](const WhileWaiting& goes_on) {
+    return meet(parsed, arrival, chosen, goes_on);
+  };
+  return with_advice(opened_after_wait(on_wait, open), chosen);
+}
+
+py::object enter_run(const Course& course, std::optional<RunPlan> other_default, std::string model,
+                     const py::object& on_wait, const py::kwargs& options) {
+  Entry entry{.options = with(PeerOptions(), options),
+              .other_default = std::move(other_default),
+              .model = std::move(model)};
+  const py::object peer = opened_after_wait(on_wait, [&](const WhileWaiting& goes_on) {
+    entry.while_waiting = goes_on;
+    return enter(course, entry);
+  });
+  const bool met = course.action == Course::Action::meet || course.action == Course::Action::join;
+  return met ? with_advice(peer, entry.options) : peer;
 }
 
 void refuse_to_meet(const py::args&, const py::kwargs&) {
@@ -356,6 +378,7 @@ with a `plan` and the greatest `checkpoint_step` starts it; pass that checkpoint
 any other invite it keeps trying for 60 s. Raises Error if the run's plan differs from `plan`.
 on_wait(message) is called whenever the reason for waiting changes. A live run that is behind
 `checkpoint_step` continues from there, unless overtakes=False.)")
+      .def_static("_enter", &enter_run)
       .def_static("meet", &refuse_to_meet, "Any other arguments raise TypeError.")
       .def_property_readonly(
           "id", [](const PythonPeer& peer) { return peer.id(); }, "This peer's id.")

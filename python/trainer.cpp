@@ -304,6 +304,26 @@ waits for stragglers to finish their batch, and at most until the deadlines of i
            "Waits for the averaging step in progress, if there is one, and applies it.")
       .def("end_period", working(&Trainer::end_period),
            "Makes the next averaging step now, and waits for its result.")
+      .def(
+          "end_run",
+          [](PythonTrainer& self) {
+            if (const auto ended = working(&Trainer::end_run)(self); !ended) raise(ended.error());
+          },
+          "Ends the run for all peers where it is, as for early stopping. Call finish() next.")
+      .def(
+          "weights_edited",
+          [](PythonTrainer& self) { self.read([&] { self.trainer().weights_edited(); }); },
+          "Call this after changing the weights far more than optimizer steps do, as by "
+          "initializing a layer anew. Otherwise the change may be dropped as an outlier.")
+      .def("samples", reading(&Trainer::samples),
+           "Returns the samples that all peers together have trained on. It estimates the others' "
+           "since the latest average.")
+      .def("_position", reading(&Trainer::position))
+      .def("_throughput",
+           [](PythonTrainer& self) {
+             const Throughput throughput = reading(&Trainer::throughput)(self);
+             return std::pair(throughput.recent, throughput.overall);
+           })
       .def("finished", reading(&Trainer::finished),
            "Returns whether to end the training loop: only finish() remains, or the peer has left.")
       .def("finish", &PythonTrainer::finish,

@@ -350,7 +350,7 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
     if (!member.health.cadence || member.health.position < diagnosis.position) continue;
     diagnosis.cadence = member.health.cadence;
     diagnosis.position = member.health.position;
-    diagnosis.last_position = last_position(plan);
+    diagnosis.last_position = plan.samples > 0 ? 0 : last_position(plan);
   }
   report_broken_paths(diagnosis);
   report_incomplete_rounds(members, diagnosis);

@@ -68,6 +68,8 @@ void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
   run["auto"] = json_of_auto(diagnosis);
   run["goodput"] = json_of_goodput(diagnosis.time_use);
   run["rounds"] = json_of_rounds(diagnosis.rounds);
+  run["throughput"] = number_or_null(diagnosis.facts.throughput);
+  run["samples"] = diagnosis.facts.samples;
   run["average_age"] = number_or_null(diagnosis.facts.average_age);
   run["sites"] = json_of_sites(diagnosis.facts);
   run["replicas_agree"] = nullptr;

@@ -61,6 +61,7 @@ TEST_F(DiagnosisTest, SitesAndWorkAreThoseThatThePeersHaveSeen) {
   EXPECT_NE(metrics().find(R"(name="b",site="lab \"a\""} 1)"), std::string::npos);
   EXPECT_NE(metrics().find("name=\"a\"} 0.75\n"), std::string::npos);
   EXPECT_EQ(diagnosis().facts.work_share_of(members[2].id), 0);
+  EXPECT_NE(metrics().find("moshpit_throughput_ratio 1.33"), std::string::npos);
 }
 
 TEST_F(DiagnosisTest, ReplicasDoNotAgreeWhileNobodyAverages) {

@@ -27,13 +27,17 @@ FleetFacts facts_of(const std::vector<MemberStatus>& members) {
   FleetFacts facts;
   const PeerHealth* freshest = nullptr;
   double samples = 0;
+  double of_fastest = 0;
   for (const MemberStatus& member : members) {
     const PeerHealth& health = member.health;
     samples += health.merged_samples_per_second;
+    of_fastest = std::max(of_fastest, health.merged_samples_per_second);
+    facts.samples = std::max(facts.samples, health.samples);
     if (!health.site.empty()) facts.sites[health.site].push_back(member.id);
     if (health.average_age && (freshest == nullptr || health.average_age < freshest->average_age))
       freshest = &health;
   }
+  if (of_fastest > 0) facts.throughput = samples / of_fastest;
   if (freshest != nullptr) {
     facts.average_age = seconds(freshest->average_age.value_or(Duration{0}));
     facts.is_stalled = members.size() > 1 && has_stalled(*freshest);

@@ -16,6 +16,9 @@ struct FleetFacts {
   bool is_stalled = false;
   // Of the samples that have recently reached the model. Empty outside auto mode.
   std::map<PeerId, double> work_shares;
+  // Those samples over the fastest member's, as in moshpit/throughput.hpp.
+  std::optional<double> throughput;
+  double samples = 0;                                // that all peers together have trained on
   std::map<std::string, std::vector<PeerId>> sites;  // by name, without machines that have none
 
   std::optional<double> work_share_of(const PeerId& member) const;

@@ -117,6 +117,8 @@ void expose_members(Exposition& out, const std::vector<MemberStatus>& all,
 
 void expose_facts(Exposition& out, const std::vector<MemberStatus>& all, const FleetFacts& facts) {
   using One = const MemberStatus&;
+  out.single("throughput_ratio", "The samples a second of all peers over the fastest one's.",
+             facts.throughput);
   out.single("average_age_seconds", "Time since any peer averaged with another.",
              facts.average_age);
   out.each(all, "peer_average_age_seconds", "Time since the peer averaged with another.",

@@ -63,6 +63,10 @@ void RunView::look(const std::vector<MemberStatus>& members, const Grid& grid,
 
 // An auto run makes fewer averaging steps than its plan has, so its optimizer steps tell.
 std::uint64_t RunView::steps_done() const {
+  if (plan_.samples > 0 && !is_finished()) {
+    const double share = diagnosis_.facts.samples / static_cast<double>(plan_.samples);
+    return static_cast<std::uint64_t>(std::min(share, 1.0) * static_cast<double>(plan_.steps - 1));
+  }
   const bool is_auto = plan_.mode == TrainingMode::automatic;
   return is_auto && !is_finished() ? diagnosis_.position * plan_.fragments : step_;
 }

@@ -78,17 +78,15 @@ Result<RunPlan> wanted_plan(const RunOptions& options, const Checkpoint* from, L
   return plan;
 }
 
-Result<Peer> open_peer(const Course& course, const std::optional<Invite>& premade,
-                       const RunOptions& options, const Output& output) {
+Result<Peer> open_peer(Course course, const RunOptions& options, const Output& output) {
   const ParticipationOptions& own = options.participation;
-  if (!premade) return Peer::start_run(course.plan, own.peer, course.step);
-  Arrival arrival{.plan = course.plan,
-                  .checkpoint_step = course.step,
-                  .overtakes = course.overtakes || !options.resume.empty()};
+  course.overtakes = course.overtakes || !options.resume.empty();
+  Entry entry{.options = own.peer, .while_waiting = telling_waits(output)};
   if (own.command->count(std::string("--") + adopted_setting) == 0) {
-    arrival.adopted_settings = {adopted_setting};
+    entry.adopted_settings = {adopted_setting};
   }
-  auto peer = meet(*premade, arrival, own.peer, telling_waits(output));
+  auto peer = enter(course, entry);
+  if (!course.invite) return peer;
   if (!peer) return with_preferred_names(peer.error());
   output.say(how_it_began(*peer, course.step, own.training.checkpoints));
   return peer;
@@ -133,7 +131,7 @@ int enter_run(const RunOptions& options, const std::optional<Invite>& premade,
   }
   if (course->has_changes) output.say(course->reason);
   const auto lock = FolderLock::take(own.training.checkpoints);
-  auto peer = lock ? open_peer(*course, premade, options, output) : lock.error();
+  auto peer = lock ? open_peer(*course, options, output) : lock.error();
   if (!peer) return output.fail(peer.error());
   Assignment assignment{learner->get(), own.settings, std::move(from)};
   if (auto fits = fit_to_run(assignment, *peer, options); !fits) return output.fail(fits.error());

@@ -76,6 +76,11 @@ std::string agreement_in_words(const Diagnosis& diagnosis) {
 
 void add_facts(const FleetFacts& facts, std::vector<std::string>& lines) {
   if (!facts.sites.empty()) lines.push_back("Sites:            " + facts.sites_in_words());
+  if (facts.throughput) {
+    lines.push_back(
+        fmt::format("Throughput:       {:.1f} times the fastest machine's samples a second",
+                    *facts.throughput));
+  }
   const auto& age = facts.average_age;
   lines.push_back("Last average:     " + (age ? time_in_words(*age) + " ago" : "none yet"));
 }

@@ -8,10 +8,9 @@
 #include "app/commands/commands.hpp"
 #include "app/commands/given_invite.hpp"
 #include "app/system/output.hpp"
-#include "base/entropy.hpp"
+#include "moshpit/lifecycle.hpp"
 #include "moshpit/meeting.hpp"
 #include "peer/listening.hpp"
-#include "peer/premade_invite.hpp"
 
 namespace moshpit {
 namespace {
@@ -20,16 +19,6 @@ struct NewInviteOptions {
   std::vector<std::string> meeting_points;
   bool json = false;
 };
-
-// A run id that begins with two zero bytes tells moshpit.Optimizer that release 0.2.0 has stored no
-// run under this invite (python/moshpit/_run/arrival.py). The mark is in a hash of the secret, so
-// it needs no new format, and guessing the secret takes as many hashes as without it.
-void mark_for_auto_mode(Invite& invite) {
-  while (invite.run.bytes[0] != std::byte{0} || invite.run.bytes[1] != std::byte{0}) {
-    fill_unpredictably(invite.secret);
-    invite.run = premade_run_id(invite.secret);
-  }
-}
 
 // Standard output gets the invite alone, so that it can go into a file or a variable.
 int print_new_invite(const NewInviteOptions& options) {

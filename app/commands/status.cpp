@@ -57,16 +57,19 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
     list.push_back(as_json(member, members));
     add_member_health(list.back(), member, diagnosis);
   }
-  nlohmann::json status{{"event", "status"},   {"model", plan.model}, {"grid", grid.text()},
-                        {"steps", plan.steps}, {"invite", invite},    {"members", list}};
+  nlohmann::json status{{"event", "status"},          {"model", plan.model}, {"grid", grid.text()},
+                        {"steps", plan.steps},        {"invite", invite},    {"members", list},
+                        {"run_samples", plan.samples}};
   add_run_health(status, diagnosis, helpers);
   output.event(status);
   const bool is_auto = plan.mode == TrainingMode::automatic;
   const std::uint64_t steps = is_auto ? last_position(plan) : plan.steps;
   const std::string length =
-      steps == 0 ? "endless"
-                 : fmt::format("{} {} step{} long", steps, is_auto ? "optimizer" : "averaging",
-                               steps == 1 ? "" : "s");
+      plan.samples > 0 ? fmt::format("{} samples long, of which {:.0f} are done", plan.samples,
+                                     diagnosis.facts.samples)
+      : steps == 0     ? "endless"
+                   : fmt::format("{} {} step{} long", steps, is_auto ? "optimizer" : "averaging",
+                                 steps == 1 ? "" : "s");
   output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n", plan.model, grid.text(),
                          members.size(), members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);

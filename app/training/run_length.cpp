@@ -3,14 +3,11 @@
 #include <algorithm>
 #include <fmt/format.h>
 
+#include "base/fragments.hpp"
 #include "moshpit/lifecycle.hpp"
 
 namespace moshpit {
 namespace {
-
-bool counts_local_steps(const RunPlan& plan) {
-  return plan.mode != TrainingMode::collective && plan.period_time == Duration{0};
-}
 
 const char* unit_of(const RunPlan& plan) {
   if (counts_local_steps(plan)) return "local step";

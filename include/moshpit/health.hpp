@@ -99,6 +99,8 @@ struct PeerHealth {
   double merged_samples_per_second = 0;
   // PeerOptions::site, or else the brief id of its site's first member; empty without either.
   std::string site{};
+  // That all peers together had trained on, as of its latest averaging step.
+  double samples = 0;
 
   bool operator==(const PeerHealth&) const = default;
 };

@@ -1,7 +1,7 @@
 // The life of a run on one machine: whether it starts, joins or resumes the run, and when it saves.
 //
 //   course = decide({wanted, steps, invite, &checkpoint});
-//   peer = Peer::start_run(course.plan, options, course.step), or meet(), as course.action says;
+//   peer = enter(course, {options});
 //   fit_checkpoint(checkpoint, peer, steps, folder);
 //   trainer = Trainer::resume(peer, model, checkpoint);
 #pragma once
@@ -9,9 +9,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "moshpit/checkpoint.hpp"
 #include "moshpit/invite.hpp"
+#include "moshpit/meeting.hpp"
 #include "moshpit/peer.hpp"
 #include "moshpit/result.hpp"
 
@@ -39,11 +41,33 @@ struct Course {
   bool overtakes = true;   // for Arrival
   std::string reason{};    // one line for the log, with all that changes
   bool has_changes = false;
+  std::optional<Invite> invite{};
 };
+
+// What a machine brings to enter().
+struct Entry {
+  PeerOptions options{};
+  // If the plan's mode is only a default: the plan in the other mode that default_mode() can give.
+  // A run that has this one is joined too.
+  std::optional<RunPlan> other_default{};
+  std::vector<std::string> adopted_settings{};  // as in Arrival
+  std::string model{};                          // likewise, for a run whose plan counts
+  WhileWaiting while_waiting{};
+};
+
+// The mode of a new run for a script that names none. It is auto, unless the invite may belong to a
+// run of release 0.2.0, whose checkpoint a machine could bring later.
+TrainingMode default_mode(const std::optional<Invite>& invite);
+// Gives a pre-made invite another secret, which tells default_mode() that it is newer than that.
+void mark_for_auto_mode(Invite& invite);
 
 // Pure. A stopped run may change everything but its model and its mode. Errors: incompatible, and
 // ErrorCause::checkpoint_ahead.
 Result<Course> decide(const Circumstances& circumstances);
+
+// Starts, meets or joins the run, as the course says. The peer of a finished run ignores the
+// options, because nobody needs to reach it. Errors: as Peer::start_run() and meet().
+Result<Peer> enter(const Course& course, const Entry& entry);
 
 // Converts the checkpoint to the plan of the peer's run. If that lowers its step, it replaces the
 // files of greater steps in `folder`, unless that is empty. Errors: as decide(), and io.

@@ -310,6 +310,13 @@ class Peer {
   // The latest one of each connected peer.
   std::map<PeerId, std::string> bulletins() const;
 
+  // Extras are what a caller keeps beside the run's state, such as an EMA of the weights. A late
+  // peer asks a connected one, whose caller looks for that now and then, and offers them. The
+  // download is given up after `timeout` without progress, with ErrorCode::unreachable.
+  Result<std::string> download_extras(const PeerId& donor, Duration timeout);
+  bool extras_are_wanted() const;
+  void offer_extras(std::string bytes);
+
   // Of a collective run: the samples that this peer has worked on since it last handed any over,
   // and its speed. The others hear of it within seconds.
   void note_work(double samples, double samples_per_second);

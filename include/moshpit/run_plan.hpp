@@ -112,6 +112,9 @@ struct RunPlan {
   // most `period`, and fragments_limit.
   std::uint32_t fragments = 1;
   MergeRule merge = MergeRule::automatic;  // of parameters, in Moshpit SGD and outer runs
+  // The run ends when all peers together have trained on so many samples; see with_samples().
+  // 0: only `steps` ends it.
+  std::uint64_t samples = 0;
 
   bool operator==(const RunPlan&) const = default;
 };

@@ -158,4 +158,8 @@ std::uint32_t usual_overlap(const RunPlan& plan);
 // An auto run makes at most so many, and skips the rest when its local steps are done.
 std::uint64_t steps_for(const RunPlan& plan, std::uint64_t local_steps);
 
+// The plan of a run that ends when all peers together have trained on so many samples. Its steps
+// become a bound that no run reaches. Not for collective mode, whose steps have a known size.
+RunPlan with_samples(RunPlan plan, std::uint64_t samples);
+
 }  // namespace moshpit

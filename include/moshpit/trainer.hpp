@@ -42,6 +42,7 @@
 #include "moshpit/peer.hpp"
 #include "moshpit/report.hpp"
 #include "moshpit/result.hpp"
+#include "moshpit/throughput.hpp"
 #include "moshpit/trained_model.hpp"
 
 namespace moshpit {
@@ -118,6 +119,15 @@ class Trainer {
   // With this a run can end after a number of local steps that is no multiple of the period.
   std::vector<StepReport> end_period();
 
+  // Ends the run for all peers where it is, as for early stopping. Blocks until finished(), so that
+  // finish() follows. Error: invalid_argument in an endless run, which has no closing steps.
+  Result<void> end_run();
+
+  // The caller has changed the weights far more than optimizer steps do, as by initializing a layer
+  // anew. Call it before the next after_batch(), or the change may be dropped as an outlier. In
+  // auto mode it holds if most peers make one within `overlap` local steps of each other.
+  void weights_edited();
+
   // Whether the run is over but for its last averaging step, which is finish(), or somebody has
   // begun that one; or this peer has left it. In a run without end only the latter.
   bool finished() const;
@@ -138,8 +148,11 @@ class Trainer {
   // The same clock as a number: averaging steps that this peer has begun or been told of on coming.
   std::uint64_t steps_begun() const;
 
-  // In auto mode: the run's optimizer steps so far, those of its fastest peer. Otherwise 0.
+  // In auto mode: the run's optimizer steps so far (auto/position.hpp). Otherwise 0.
   std::uint64_t position() const;
+  // The samples that all peers together have trained on; an estimate since the latest average.
+  double samples() const;
+  Throughput throughput() const;
   // In auto mode: what the peers have chosen, once they have made an averaging step.
   std::optional<Cadence> cadence() const;
   // Lines for the log: the first cadence with its traffic, and large changes of it.

@@ -11,7 +11,7 @@ from moshpit._base import installation, moved
 from moshpit._moshpit import (
     Checkpoint, LostPeer, MemberStatus, Peer, RoundReport, RunPlan, Snapshot, StepHandle,
     StepOutcome, StepReport, Trainer, load_newest_checkpoint, plan_for, save_checkpoint, steps_for)
-from moshpit._moshpit import ChunkReport, DownloadProgress, __version__ as __version__
+from moshpit._moshpit import ChunkReport, DownloadProgress, with_samples, __version__ as __version__
 from moshpit.trained_model import TrainedModel
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ __all__ = [
     "Checkpoint", "Error", "LostPeer", "MemberStatus", "Peer", "RoundReport", "RunPlan",
     "SharedFolder", "Snapshot", "StepHandle", "StepOutcome", "StepReport", "TorchModel",
     "TrainedModel", "Trainer", "TrainingWarning", "TransformersCallback", "load_newest_checkpoint",
-    "load_state_dict", "plan_for", "save_checkpoint", "steps_for"]
+    "load_state_dict", "plan_for", "save_checkpoint", "steps_for", "with_samples"]
 
 installation.warn_about_shared_files()
 moved.register_former_modules()

@@ -17,8 +17,12 @@ def attach(trainer: object, **options: Any) -> Attached:
 
     When training begins, the trainer's own optimizer is wrapped in a moshpit.Optimizer with the
     trainer's steps, batch size, scheduler and gradient clipping. Its DataLoader is shuffled
-    differently on each machine, and repeated until the run is over. Give the length in steps
-    (max_steps) if machines have different data sets, batch sizes or numbers of devices.
+    differently on each machine, and repeated until the run is over. EarlyStopping ends the
+    run on all machines.
+
+    With share_epochs=True, all machines together make the trainer's epochs, as under DDP, so more
+    machines end the run sooner. Otherwise each machine makes all of them. Give the length in
+    samples=, or in max_steps, if the machines have different data sets.
 
     The options are those of Optimizer, such as run, mode and min_peers. The attribute `optimizer`
     of the result is that Optimizer, once training has begun.

@@ -21,13 +21,15 @@ from moshpit._data.feed import Feed
 from moshpit._integrations.accelerate import prepared_of
 from moshpit._integrations.loaders import adopt
 from moshpit._run.claims import take_over
+from moshpit._run.length import length_from
 from moshpit._run.loop_state import LoopState
 from moshpit._run.membership import Membership
 from moshpit._run.settings import RunArgument, RunSettings
 from moshpit._run.termination import Termination
 from moshpit._state.bus import refuse_graph_capture
 from moshpit._state.optimizer_list import OneOrMore, Optimizers, as_one
-from moshpit._step.ranks import Ranks
+from moshpit._step import advice
+from moshpit._step.ranks import Ranks, count_of_ranks
 from moshpit._step.schedule import Schedule
 from moshpit._step.stepped_model import RankedModel, SteppedModel, SteppedOptions
 from moshpit._step.weight_probe import WeightProbe
@@ -55,7 +57,7 @@ def _not_compiled(function: T) -> T:
 class Optimizer(Optimizers):
     """Trains a model together with other machines, which all run the same script.
 
-    optimizer = moshpit.Optimizer(model, AdamW(model.parameters()), steps=20_000, batch_size=32)
+    optimizer = moshpit.Optimizer(model, AdamW(model.parameters()), samples=640_000, batch_size=32)
     loader = DataLoader(data, 32, sampler=optimizer.sampler(data))
     with optimizer:
         for x, y in optimizer.batches(loader):
@@ -78,8 +80,11 @@ class Optimizer(Optimizers):
         model: The module to train.
         optimizer: Its optimizer, or a list of them. It remains available as `inner`. With
             Accelerate, pass the model, optimizer and scheduler that prepare() has returned.
-        steps: The optimizer steps of the run: those of each peer, or in collective mode those that
-            all peers make together. A peer that joins late makes only the remaining ones.
+        samples: The run ends when all peers together have trained on so many, as under DDP, so
+            more machines end it sooner. The attributes `steps` and `steps_done`, and the scheduler,
+            then count in this machine's batches: make the schedule for one machine.
+        steps: In place of `samples`: the optimizer steps of each peer, or in collective mode those
+            that all peers make together. A peer that joins late makes only the remaining ones.
         batch_size: The samples behind one call of step() in this process, with all micro-batches
             of a gradient accumulation.
         run: A folder that all machines share and that gets the checkpoints, or an invite. The
@@ -103,7 +108,8 @@ class Optimizer(Optimizers):
         seed: A random seed that differs between peers and between ranks, for the data.
     """
 
-    def __init__(self, model: Module, optimizer: OneOrMore, *, steps: int, batch_size: float,
+    def __init__(self, model: Module, optimizer: OneOrMore, *, steps: Optional[int] = None,
+                 batch_size: float, samples: Optional[int] = None,
                  run: RunArgument = None, scheduler: Any = None,
                  max_grad_norm: Optional[float] = None, checkpoint_every: Optional[float] = None,
                  timeout: float = 30.0, average_moments: bool = True,
@@ -118,9 +124,10 @@ class Optimizer(Optimizers):
         super().__init__(self._prepared.inner if self._prepared else optimizer)
         self._given: OneOrMore = self._prepared.wrapper if self._prepared else self.members
         self.inner = as_one(self.members)
-        settings = RunSettings(run, steps, options, checkpoints, page)
-        self.steps = settings.steps
         self.batch_size = positive_number("batch_size", batch_size)
+        length = length_from(steps, samples, self.batch_size * count_of_ranks(), options)
+        settings = RunSettings(run, length, options, checkpoints, page)
+        self.steps = length.steps
         self._next_batch_size: Optional[float] = None
         if checkpoint_every is not None:
             positive_number("checkpoint_every", checkpoint_every)
@@ -131,6 +138,7 @@ class Optimizer(Optimizers):
         self._patches = Patches()
         weakref.finalize(self, self._patches.close)
         self._schedule, self._ranks, self._probe = Schedule(self._patches), Ranks(), WeightProbe()
+        self._schedule.pace = length.pace
         self._feed = Feed(self._ranks)
         self._loop = LoopState(self.inner, self._schedule, self._feed, self._ranks)
         stepping = SteppedOptions(self._schedule, max_grad_norm, average_moments, also_average,
@@ -170,7 +178,8 @@ class Optimizer(Optimizers):
     def metrics(self) -> dict[str, float]:
         """Returns a flat dict for TensorBoard or W&B. It does not wait for other ranks or peers.
 
-        step, peers; loss (the mean of the peers' latest losses, or NaN: see step()); bytes_sent,
+        step, peers; samples (of all peers); throughput (their samples a second over the fastest
+        one's); loss (the mean of the peers' latest losses, or NaN: see step()); bytes_sent,
         bytes_received; model_bytes_received (the part that was whole weights, as in a download);
         waiting_fraction (of the time, spent on averaging instead of training);
         failed_rounds; dropped (batches and periods, for NaN or huge values); goodput and
@@ -188,10 +197,12 @@ class Optimizer(Optimizers):
         return self._feed.sampler(data, shared)
 
     def remember(self, name: str, stateful: Any) -> None:
-        """Saves the object's state_dict() in each checkpoint. In a resumed run, loads it now.
+        """Saves the object's state_dict() in each checkpoint, and loads it now if there is one.
 
-        Use it for a ReduceLROnPlateau or a GradScaler.
+        A machine that joins late gets it from another one. Use it for an EMA or a GradScaler.
         """
+        if not self.finished:
+            self._loop.fetch(name)
         self._loop.remember(name, stateful)
 
     def batches(self, loader: Iterable[T]) -> Iterator[T]:
@@ -214,7 +225,7 @@ class Optimizer(Optimizers):
             yield batch
             drawn += 1
             if size and self._schedule.own_steps - first_step == _ACCUMULATION_SEEN_AFTER:
-                self._check_batch_size(size * drawn / _ACCUMULATION_SEEN_AFTER)
+                advice.check_batch_size(self.batch_size, size * drawn / _ACCUMULATION_SEEN_AFTER)
                 size = None
 
     def follow(self, scheduler: Any, every: int = 1) -> None:
@@ -235,10 +246,8 @@ class Optimizer(Optimizers):
         returns the loss. `batch_size` replaces the constructor's for this step.
         Of a list of optimizers, it leaves out those that the loop steps by itself.
         """
-        result = None
-        if closure is not None:
-            with torch.enable_grad():
-                result = closure()
+        given = self._model.closure
+        given.step_begins(closure, self._model._mode == "collective" or self.finished)
         if loss is not None:
             self._watch.saw_loss(loss)
         if batch_size is not None:
@@ -246,8 +255,17 @@ class Optimizer(Optimizers):
         if self._prepared and not self._is_closed:
             self._prepared.wrapper.step()  # which calls _step() when the gradients are complete
         else:
-            self._step(result)
-        return result
+            self._step(given.loss)
+        return given.step_ended()
+
+    def end_run(self) -> None:
+        """Ends the run on all machines, as for early stopping, and marks it as finished.
+
+        It makes the final averages, so all peers hold the same model. The others see `finished`
+        after their next step(). Under torchrun, all ranks must call it.
+        """
+        if not self.finished:
+            self._together(self._membership.end_run)
 
     def zero_grad(self, *args: Any, **kwargs: Any) -> None:
         if self._prepared:  # which keeps them during a gradient accumulation
@@ -311,6 +329,10 @@ class Optimizer(Optimizers):
             self._loop.resume(saved, is_own)
         if saved or not self._feed.terms.started_the_run:  # a checkpoint of 0.2.0 gets none
             self._model.warm_up.begin()
+        if self.steps_done > 0 and not (self._feed.terms.started_the_run or self.finished):
+            own = weakref.proxy(self)
+            self._loop.join_late(
+                lambda: own._ranks.run(lambda: own._membership.download_loop(timeout), own._model))
         self.seed += self._feed.terms.machine_seed
         if self._prepared:
             self._prepared.redirect(self._step, self._patches)
@@ -333,7 +355,9 @@ class Optimizer(Optimizers):
         refuse_graph_capture(self._model.devices)
         self._schedule.own_steps += 1
         if self.finished:
-            self._warn_of_end()
+            if not self._has_warned_of_end:
+                self._has_warned_of_end = True
+                advice.warn_of_end()
             return
         self._watch.end_step(returned_loss)
         if self._schedule.own_steps == 1:
@@ -346,6 +370,7 @@ class Optimizer(Optimizers):
             self._feed.step_ended(samples)
             self._loop.rates.step_begins()
             self._probe.step_begins()
+            self._model.edits.step_begins(self._model.watched())
             compares = not self._feed.splits_a_stream()
             self._together(lambda: self._membership.step(samples, self._watch, compares),
                            max(self._ranks.gather(termination.number)) if signals else 0)
@@ -361,6 +386,7 @@ class Optimizer(Optimizers):
                 self._status = self._ranks.run(lambda: self._lead(work, signal), self._model)
             if self._schedule.own_steps:
                 self._probe.step_ended(self._model._wrapped.parameters())
+                self._model.edits.step_ended(self._model.watched())
         except BaseException:
             self._close(no_save_because="a step or a rank has failed")
             raise
@@ -454,27 +480,7 @@ class Optimizer(Optimizers):
     def _check_first_step(self) -> None:
         if isinstance(self._model, RankedModel):
             self._model.check_gradients_agree()
-        if not self._schedule and any("initial_lr" in group for group in self.param_groups):
-            log.warn("A learning rate scheduler counts this machine's own steps, which is wrong "
-                     "after a late join or a resume, and in collective mode. Pass it as "
-                     "Optimizer(..., scheduler=scheduler), or call optimizer.follow(scheduler). "
-                     "A schedule that you compute from optimizer.steps_done is right as it is.")
-        if self._schedule.is_ahead():
-            log.warn("The scheduler has made more steps than the run, and stands still until the "
-                     "run gets there. To resume a run, pass its folder as `run` instead of loading "
-                     "the scheduler's state.")
-
-    def _check_batch_size(self, drawn_per_step: float) -> None:
-        if drawn_per_step >= 1.75 * self.batch_size:
-            log.warn(f"The loop draws {drawn_per_step:.0f} samples for each step(), but batch_size "
-                     f"is {self.batch_size:g}, so this peer's work counts too little. With "
-                     "gradient accumulation, batch_size includes all micro-batches.")
-
-    def _warn_of_end(self) -> None:
-        if not self._has_warned_of_end:
-            self._has_warned_of_end = True
-            log.warn("The run is over for this machine, so optimizer.step() does nothing: end the "
-                     "loop when optimizer.finished is true, or use optimizer.batches(loader).")
+        advice.check_schedule(self._schedule, self.param_groups)
 
 
 def _calling(known: "weakref.ref[Optimizer]",

@@ -185,16 +185,19 @@ class SharedFolder:
             if search.has_news():
                 return None
             course, last = decide(self._checkpoints.load_to_resume())
-            peer = Peer.start_run(course.plan, course.step, **options)
+            peer = Peer._enter(course, None, "", None, **options)
             file = self.folder / name_of(last.step if last else 0)
             with contextlib.ExitStack() as undo:
                 undo.callback(peer.leave)
                 if last:
                     self._checkpoints.fit(last, peer, steps)
-                if search.has_news() or not self._registry.claim(search.runs + 1, peer.run):
+                is_live = course.action != "finished"  # or nobody needs to find this peer
+                if is_live and (search.has_news()
+                                or not self._registry.claim(search.runs + 1, peer.run)):
                     return None
                 undo.pop_all()
-            self._presence = Presence(self._registry, peer, self._refresh)
+            if is_live:
+                self._presence = Presence(self._registry, peer, self._refresh)
         if course.has_changes:
             _log.warning("%s", course.reason)
         if last is None:

@@ -46,6 +46,7 @@ class TorchModel(TrainedModel):
     The peers average the parameters that require gradients, the floating-point buffers that some
     peer changes (such as BatchNorm's running statistics, and its batch count if its momentum is
     None), and the optimizer state. State that is quantized or does not start at zero stays local.
+    Parameters that only the optimizer has, such as those of a loss, are averaged too.
     Tensors are matched by name, and a peer with other names or shapes is refused.
 
     A peer that joins or resumes also gets the other buffers of state_dict() and the extra state,
@@ -70,6 +71,8 @@ class TorchModel(TrainedModel):
 
     _spans_ranks = False
     _is_on_device = False
+    _gets_closure = False
+    _has_ended = False  # the closing steps have begun
 
     def __init__(self, module: torch.nn.Module, optimizer: OneOrMore,
                  average_moments: bool = True, *, also_average: Iterable[str] = ()) -> None:
@@ -79,11 +82,8 @@ class TorchModel(TrainedModel):
         self.optimizer = as_one(optimizer)
         self._trainer: Callable[[], Optional[Trainer]] = lambda: None  # see step_by()
         self._samples = 0.0
-        self._named = Parameters(module, also_average)
-        self._wrapped = WrappedOptimizer(self.optimizer, self._named.trained())
-        if not set(module.parameters()).issuperset(self._wrapped.parameters()):
-            raise Error("invalid_argument", "The optimizer has parameters that do not belong to "
-                                            "this module: create it from module.parameters().")
+        self._named = Parameters(module, also_average, self.optimizer)
+        self._wrapped = WrappedOptimizer(self.optimizer, self._named.trained(), self._gets_closure)
         self._bus = Bus()
         self._copier = Copier(self._bus)
         self._weight_copies = WeightCopies(self._wrapped.inner, self._bus)
@@ -129,16 +129,18 @@ class TorchModel(TrainedModel):
         """Steps the optimizer. The Trainer calls this."""
         self._step_optimizer(self._parameters())
 
-    def _step_optimizer(self, trained: dict[str, Tensor]) -> None:
+    def _step_optimizer(self, trained: dict[str, Tensor],
+                        closure: Optional[Callable[[], object]] = None) -> None:
         for parameter in self._wrapped.parameters():
             if not parameter.requires_grad:
                 parameter.grad = None  # with one, if only of zeros, it would decay
         self._parts.forget()
         self._steps += 1
+        self._buffers.keeps_masks = not self._has_ended
         self._parts.rounding_seed = None if self._mode == "collective" else self._steps
         members = stepped_by(self._wrapped.inner)
         with self._batches.step_of(members), self._weight_copies.step_of(members):
-            self._wrapped.step(trained)
+            self._wrapped.step(trained, closure)
         self._free_gradients()
 
     def _free_gradients(self) -> None:
@@ -281,6 +283,7 @@ class TorchModel(TrainedModel):
 
     def _end_training(self) -> None:
         self._parts.rounding_seed, self._watched_at = None, 0
+        self._buffers.keeps_masks, self._has_ended = False, True
 
     @torch.no_grad()
     def _read_second_moments(self) -> None:
@@ -352,7 +355,7 @@ class TorchModel(TrainedModel):
         return struct.pack("dQ", tally.bad_samples, tally.bad_batches)
 
     def _frozen_values(self) -> dict[str, Tensor]:
-        return self._named.frozen()
+        return self._named.frozen_values()
 
     @property
     def _mode(self) -> str:
@@ -375,7 +378,7 @@ class TorchModel(TrainedModel):
     @torch.no_grad()
     def _fit_to_run(self, plan: RunPlan) -> None:
         """Called by Trainer(). Puts the vectors into the run's order, or raises Error."""
-        self._frozen_of_run = plan.frozen
+        self._frozen_of_run, self._has_ended = plan.frozen, False
         self._fit_to_mode(plan.mode, plan.fragments > 1, plan.layout)
         self._parts.sends_state = self._average_moments and plan.mode not in ("auto", "outer")
         self._is_on_device = not all(map(is_on_host, self._parameters().values()))

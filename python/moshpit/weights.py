@@ -41,6 +41,8 @@ def load_state_dict(folder: Union[str, "os.PathLike[str]"],
     tensors, extra, frozen, first_frozen = _weights_of(checkpoint, layout.to_text(by_position))
     weights: dict[str, Any] = {}
     for name, dtype, shape, data, tied_to in tensors:
+        if name.startswith(layout.OUTSIDE_THE_MODULE):
+            continue
         weights[name] = weights[tied_to] if tied_to else _tensor_of(data, dtype_named(dtype), shape)
     if extra:
         weights.update(extra_state.decode(extra))

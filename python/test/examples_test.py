@@ -88,7 +88,7 @@ class Examples(unittest.TestCase):
         transformers.AutoTokenizer.from_pretrained(PRETRAINED).save_pretrained(small)
         config = transformers.GPT2Config(n_embd=16, n_layer=1, n_head=2)
         transformers.GPT2LMHeadModel(config).save_pretrained(small)
-        for options in (["--lora", "--steps", "10"], ["--model", small, "--steps", "10"]):
+        for options in (["--lora", "--steps", "10"], ["--model", small, "--epochs", "1"]):
             with self.subTest(options):
                 command = [ROOT / "examples" / "06_transformers.py", ROOT / "LICENSE", *options,
                            "--run", tempfile.mkdtemp(dir=self.folder), "--min-peers", "2"]

@@ -75,6 +75,7 @@ class Trainee {
   Checkpoint checkpoint();
   // Requires: auto mode.
   const AutoTraining& auto_training() const { return auto_->training(); }
+  AutoTraining& auto_training() { return auto_->training(); }
   Duration waited() const { return auto_->waited(); }
   Participant& participant() { return participant_; }
 

@@ -41,6 +41,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
+    case Protocol::extras:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -78,6 +79,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
+    case Protocol::extras:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -107,6 +109,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
+    case Protocol::extras:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:

@@ -13,6 +13,7 @@ class AutoFleet::Machine final : public Study {
                             : std::make_unique<StudentModel>(options.seed, random.fork())),
         random_(random),
         speed_(options.speeds[index]),
+        batch_(options.batches.empty() ? FleetModel::batch_size : options.batches[index]),
         pauses_a_step_(index > 0 ? options.pauses_a_step : 0),
         time_of_a_value_(options.time_of_a_value) {}
 
@@ -30,7 +31,8 @@ class AutoFleet::Machine final : public Study {
   }
   double work() override {
     model->compute_gradients();
-    return FleetModel::batch_size;
+    samples += batch_;
+    return batch_;
   }
   void settled(const StepReport& report, Duration) override {
     if (on_step) on_step(report);
@@ -38,10 +40,12 @@ class AutoFleet::Machine final : public Study {
 
   std::unique_ptr<FleetModel> model;
   std::function<void(const StepReport&)> on_step;
+  double samples = 0;
 
  private:
   Random random_;
   double speed_;
+  double batch_;
   double pauses_a_step_;
   Duration time_of_a_value_;
 };
@@ -62,6 +66,7 @@ AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options
     own.membership = {RunId{sha256(as_bytes("fleet"))}, to_bytes("secret"), false};
     own.plan = plan_for(machines_.back()->trained(), TrainingMode::automatic);
     own.plan.steps = steps_for(own.plan, options.steps);
+    if (options.samples > 0) own.plan = with_samples(own.plan, options.samples);
     own.plan.largest_group = options.largest_group;
     own.plan.grid = Grid::fitting(options.speeds.size(), options.largest_group);  // as min_peers
     common_ = own;
@@ -96,6 +101,12 @@ void AutoFleet::replace(std::size_t index, std::optional<std::size_t> entrance) 
 bool AutoFleet::finish() {
   return world_.run_until([this] { return std::ranges::all_of(trainees_, &Trainee::is_finished); },
                           world_.now() + std::chrono::hours(1));
+}
+
+double AutoFleet::samples() const {
+  double sum = 0;
+  for (const auto& machine : machines_) sum += machine->samples;
+  return sum;
 }
 
 const FleetModel& AutoFleet::model(std::size_t index) const { return *machines_[index]->model; }

@@ -29,6 +29,8 @@ struct FleetOptions {
   std::function<std::unique_ptr<FleetModel>(Random data)> model{};  // without it, a StudentModel
   std::vector<std::uint32_t> sites{};  // of each peer, counted from 0; none: there are no gateways
   HostOptions gateway{};               // of each site
+  std::uint64_t samples = 0;           // in place of the steps
+  std::vector<double> batches{};       // the samples that each peer's count as; none: as they are
 };
 
 // 100 Mbit/s and a round trip of 50 ms. Frames weigh so much that a period in int1 takes about as
@@ -52,6 +54,8 @@ class AutoFleet {
   World& world() { return world_; }
   Trainee& peer(std::size_t index) { return *trainees_[index]; }
   const FleetModel& model(std::size_t index) const;
+  // That all machines have computed, with all their processes.
+  double samples() const;
 
  private:
   class Machine;

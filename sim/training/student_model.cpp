@@ -8,21 +8,24 @@
 namespace moshpit::sim {
 namespace {
 
-// A fragment then has 16 chunks, so each member of the largest group owns one.
 constexpr std::size_t input_count = 31;
-constexpr std::size_t unit_count = 512;
-constexpr std::size_t output_layer = input_count * unit_count;  // its offset
 constexpr float label_noise = 0.5F;
 constexpr float student_lr = 0.003F;
 
 using StudentInput = std::array<float, input_count>;
-using Activations = std::array<float, unit_count>;
+using Activations = std::vector<float>;
 
-std::vector<float> random_network(Random random) {
+std::size_t units_of(const std::vector<float>& weights) {
+  return weights.size() / (input_count + 1);
+}
+
+std::vector<float> random_network(Random random, std::size_t unit_count) {
+  const std::size_t output_layer = input_count * unit_count;
+  const auto narrowing = static_cast<float>(3 * std::sqrt(static_cast<double>(unit_count) / 512));
   std::vector<float> weights(output_layer + unit_count);
   for (float& weight : weights)
     weight = static_cast<float>(random.normal() / std::sqrt(input_count));
-  for (float& weight : std::span(weights).subspan(output_layer)) weight /= 3;
+  for (float& weight : std::span(weights).subspan(output_layer)) weight /= narrowing;
   return weights;
 }
 
@@ -33,6 +36,8 @@ StudentInput random_input(Random& random) {
 }
 
 float output_of(const std::vector<float>& weights, const StudentInput& input, Activations& units) {
+  const std::size_t unit_count = units.size();
+  const std::size_t output_layer = input_count * unit_count;
   float output = 0;
   for (std::size_t unit = 0; unit < unit_count; ++unit) {
     float sum = 0;
@@ -45,23 +50,25 @@ float output_of(const std::vector<float>& weights, const StudentInput& input, Ac
 
 }  // namespace
 
-StudentModel::StudentModel(std::uint64_t task, Random data)
+StudentModel::StudentModel(std::uint64_t task, Random data, std::size_t units)
     : data_(data),
-      teacher_(random_network(Random(2 * task))),
-      parameters_(random_network(Random(2 * task + 1))),
+      teacher_(random_network(Random(2 * task), units)),
+      parameters_(random_network(Random(2 * task + 1), units)),
       gradients_(parameters_.size()),
       moments_(2 * parameters_.size()) {}
 
 TrainedModel StudentModel::trained() {
   TrainedModel model{parameters_, gradients_, {}, moments_, [this] { step(); }};
   model.layout = fmt::format("parameter hidden [{0},{1}] real\nparameter output [{0}] real",
-                             unit_count, input_count);
+                             units_of(parameters_), input_count);
   return model;
 }
 
 void StudentModel::compute_gradients() {
   std::ranges::fill(gradients_, 0.0F);
-  Activations units{};
+  const std::size_t unit_count = units_of(parameters_);
+  const std::size_t output_layer = input_count * unit_count;
+  Activations units(unit_count);
   for (int sample = 0; sample < batch_size; ++sample) {
     const StudentInput input = random_input(data_);
     const float noise = label_noise * static_cast<float>(data_.normal());
@@ -91,7 +98,7 @@ void StudentModel::step() {
 double StudentModel::validation_loss(const std::vector<float>& weights) const {
   constexpr int samples = 256;
   Random random(0);
-  Activations units{};
+  Activations units(units_of(weights));
   double sum = 0;
   for (int sample = 0; sample < samples; ++sample) {
     const StudentInput input = random_input(random);

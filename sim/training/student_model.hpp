@@ -2,6 +2,7 @@
 // teacher network. Its gradients are real, and cheap enough for dozens of simulated peers.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -13,7 +14,8 @@ namespace moshpit::sim {
 class StudentModel final : public FleetModel {
  public:
   // Models with one `task` have the same teacher and the same first weights.
-  StudentModel(std::uint64_t task, Random data);
+  // With 512 units a fragment has 16 chunks, and a larger group has members that own none.
+  StudentModel(std::uint64_t task, Random data, std::size_t units = 512);
 
   TrainedModel trained() override;
   void compute_gradients() override;

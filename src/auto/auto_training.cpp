@@ -31,7 +31,7 @@ void AutoTraining::start() {
 void AutoTraining::add_batch(double samples, Time now) {
   if (samples == 0) return timetable_.batch_was_empty();
   // A follower's steps count less than a member's, and must not hurry the run to its end.
-  timetable_.batch_ended(!is_outside_, now);
+  timetable_.batch_ended(samples, !is_outside_, now);
   if (!local_.step(samples)) return skip_batches(1);
   timetable_.step_was_made(samples, now);
 }
@@ -42,6 +42,30 @@ void AutoTraining::skip_batches(std::uint64_t count) {
   mishaps_.warnings.add(bad_batch_warning());
 }
 
+void AutoTraining::end_run() {
+  timetable_.position().end_here();
+  hurry();
+}
+
+void AutoTraining::weights_edited() {
+  edit_.happened(turns_.latest_step(), local_steps());
+  has_unpacked_edit_ = true;
+  for (std::uint32_t i = 0; i < plan_.fragments; ++i) replica_.lineage(i).forget_usual_norms();
+}
+
+// The last average cannot wait for a majority, so the members' updates are compared as always.
+EditRole AutoTraining::edit_role(std::uint64_t step) const {
+  if (is_outside_) return EditRole::none;
+  const EditRole role = edit_.role_in(step, timetable_.has_company() || !timetable_.agreed());
+  return timetable_.is_at_the_end() && role != EditRole::shares ? EditRole::none : role;
+}
+
+Codec AutoTraining::codec_for(std::uint32_t fragment, Time now) const {
+  const bool needs_int1 = timetable_.agreed().value_or(Tempo()).costs.packs_on_device;
+  const bool has_edit = edit_role(turns_.latest_step() + 1) != EditRole::none;
+  return has_edit && !needs_int1 ? Codec::int4 : timetable_.codec_for(fragment, now);
+}
+
 // The last change is sent in the plan's codec, because nothing sends its rounding error later.
 PassOrder AutoTraining::pack_order(std::uint32_t fragment, Time now, bool is_asked_for) {
   const bool is_last = timetable_.is_at_the_end() && !is_outside_;
@@ -50,13 +74,16 @@ PassOrder AutoTraining::pack_order(std::uint32_t fragment, Time now, bool is_ask
   return {.kind = PassOrder::Kind::pack,
           .codec = is_outside_                          ? Codec::int1
                    : is_last || timetable_.saves_work() ? plan_.codec
-                                                        : timetable_.codec_for(fragment, now),
+                                                        : codec_for(fragment, now),
           .seed = static_cast<std::uint32_t>(seeds_.next()),
-          .copies_weights = may_be_alone};
+          .copies_weights = may_be_alone,
+          .notes_zeros = is_last || timetable_.saves_work()};
 }
 
 std::size_t AutoTraining::exchange(Time now) {
-  const FragmentSet due = timetable_.fragments_due(now, is_outside_);
+  FragmentSet due = timetable_.fragments_due(now, is_outside_);
+  for (std::uint32_t i = 0; i < plan_.fragments && has_unpacked_edit_; ++i) due.set(i);
+  has_unpacked_edit_ = false;
   LocalWeights::Orders orders(plan_.fragments);
   for (std::uint32_t i = 0; i < plan_.fragments; ++i) {
     if (due[i] && !local_.is_held(i) && !local_.is_discarded())
@@ -128,11 +155,21 @@ StepRequest AutoTraining::begin(const Run& run) {
   const std::uint64_t missed = std::max(next, run.newest_step) - next;
   const std::uint64_t step = next + missed - (is_outside_ ? missed % plan_.fragments : 0);
   const std::uint32_t fragment = fragment_at(plan_, step);
-  const Tempo tempo = timetable_.tempo(fragment, run.now);
+  const EditRole edit = edit_role(step);
+  Tempo tempo = timetable_.tempo(fragment, run.now);
+  tempo.is_edited = edit_.is_waiting();
+  if (edit != EditRole::none) tempo.codec = codec_for(fragment, run.now);
   const Duration since = run.now - timetable_.turn(fragment).began;
   const double samples = timetable_.turn_begins(fragment, run.now);
-  return turns_.begin(
-      {step, run.newest_step >= next, samples, tempo, since, timetable_.saves_work()});
+  const bool abstains = edit == EditRole::withholds || edit == EditRole::yields;
+  return turns_.begin({.step = step,
+                       .others_began = run.newest_step >= next,
+                       .samples = abstains ? 0 : samples,
+                       .tempo = tempo,
+                       .since_last = since,
+                       .saves_work = edit == EditRole::none ? timetable_.saves_work() : abstains,
+                       .edit = edit,
+                       .last_position = timetable_.position().last_step()});
 }
 
 void AutoTraining::prepare_end_of_turn(const StepOutcome& outcome) {
@@ -152,8 +189,16 @@ void AutoTraining::end_turn(StepOutcome outcome, Duration computing) {
   }
   timetable_.turn_ended(outcome, computing);
   const bool came_back = outcome.report.rounds.empty();
+  const std::shared_ptr<const Review> review = outcome.review;
+  const std::uint64_t step = outcome.report.step;
+  const bool has_others = !came_back && is_shared(outcome);
   turns_.settle(std::move(outcome));
   if (came_back) timetable_.turn_came_back(turns_.latest_step());
+  if (!came_back) {
+    edit_.step_ended(step, review->provenance.tempo.value_or(Tempo()).is_edited, local_steps());
+    if (fragment_at(plan_, step) == 0)
+      samples().turn_ended(*review, replica_.lineage(0).work(), has_others);
+  }
   if (is_level) forgiven_work_ = work() + periods_forgiven * replica_.step_work();
 }
 
@@ -173,7 +218,8 @@ bool AutoTraining::take_up_arrival(Time now) {
 
 bool AutoTraining::has_agreed_on_end() const {
   const std::optional<Tempo>& agreed = timetable_.agreed();
-  return agreed && timetable_.is_last(agreed->position) && !is_outside_;
+  return agreed && !is_outside_ &&
+         (agreed->all_end || timetable_.position().is_last(agreed->position));
 }
 
 bool AutoTraining::is_over(const Run& run) const {
@@ -201,8 +247,10 @@ std::optional<StepRequest> AutoTraining::begin_closing(Run run) {
   const auto steps =
       static_cast<double>(turns_.steps_unsent(fragment) - local_.changes()[fragment].steps_ahead());
   const bool others_began = run.newest_step > steps_begun() && step != plan_.steps;
-  StepRequest request =
-      turns_.begin({step, others_began, timetable_.latest_batch() * std::max(1.0, steps)});
+  StepRequest request = turns_.begin({.step = step,
+                                      .others_began = others_began,
+                                      .samples = timetable_.latest_batch() * std::max(1.0, steps),
+                                      .edit = edit_role(turns_.latest_step() + 1)});
   request.unhurried = true;
   return request;
 }
@@ -217,6 +265,10 @@ bool AutoTraining::shares_its_state() const {
 double AutoTraining::progress(const Run& run) const {
   if (plan_.steps == 0) return 0;
   if (timetable_.is_at_the_end() || is_over(run)) return 1;
+  if (plan_.samples > 0) {
+    return std::min(1.0,
+                    timetable_.position().samples().value() / static_cast<double>(plan_.samples));
+  }
   return static_cast<double>(position()) / static_cast<double>(last_position(plan_));
 }
 
@@ -247,6 +299,7 @@ void AutoTraining::load_state(std::span<const float> state, std::uint64_t step, 
   std::ranges::for_each(local_.changes(), &OwnChange::release_anchor);
   replica_.load(state, step, standing, {&work, 1});
   turns_.anchors_loaded(false);
+  samples().restart(work);
   local_.buffers().replace(state.subspan(plan_.changes));
 }
 
@@ -257,6 +310,7 @@ void AutoTraining::load(const RunState& state, bool keeps_work) {
                 has_all ? std::span(state.work_by_fragment) : std::span(&state.work, 1));
   turns_.anchors_loaded(keeps_work);
   reach(state.position);
+  samples().restart(state.work);
   const Values mean = state.values.part(plan_.changes, plan_.elements - plan_.changes).copied();
   SharedBuffers& buffers = local_.buffers();
   keeps_work ? buffers.take_mean(mean, buffers.values()) : buffers.replace(mean);

@@ -53,6 +53,9 @@ class AutoTraining {
   bool must_wait(const Run& run) const;
   // Makes the next step due at once.
   void hurry() { timetable_.hurry(); }
+  // These two are as in moshpit/trainer.hpp.
+  void end_run();
+  void weights_edited();
 
   // --- the averaging side ---
 
@@ -98,8 +101,9 @@ class AutoTraining {
   double work() const { return std::ranges::min(replica_.work_by_fragment()); }
   std::uint64_t steps_begun() const { return replica_.steps_begun(); }
   std::uint64_t step_of_state() const { return replica_.step_of_state(); }
-  std::uint64_t position() const { return timetable_.position(); }
-  void reach(std::uint64_t position) { timetable_.reach(position); }
+  std::uint64_t position() const { return timetable_.position().steps(); }
+  void reach(std::uint64_t position) { timetable_.position().reach(position); }
+  SampleCount& samples() { return timetable_.position().samples(); }
   bool is_outside() const { return is_outside_; }
   void set_outside(bool is_outside) { is_outside_ = is_outside; }
   void read_state(const ValueSink& sink);
@@ -120,6 +124,8 @@ class AutoTraining {
   PassOrder pack_order(std::uint32_t fragment, Time now, bool is_asked_for);
   void load(const RunState& state, bool keeps_work);
   bool has_agreed_on_end() const;
+  EditRole edit_role(std::uint64_t step) const;
+  Codec codec_for(std::uint32_t fragment, Time now) const;
 
   RunPlan plan_;
   FragmentShapes shapes_;
@@ -129,10 +135,12 @@ class AutoTraining {
   Turns turns_;
   Timetable timetable_;
   Random seeds_;
+  ScriptEdit edit_{plan_};
   std::optional<RunState> arrival_;
   std::optional<double> forgiven_work_;  // of a state that the local work still fits
   std::size_t passed_ = 0;
   bool is_outside_ = false;
+  bool has_unpacked_edit_ = false;
   bool is_closed_ = false;  // the anchors are final, and the model has not taken them
 };
 

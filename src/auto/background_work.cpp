@@ -58,6 +58,14 @@ class BackgroundWork final : public TrainerWork, private AutoHost {
   std::optional<StepReport> wait_for_step() override;
   std::vector<StepReport> end_period() override;
   Result<StepReport> finish() override;
+  void end_run() override {
+    const Lock lock(mutex_);
+    auto_->end_run();
+  }
+  void weights_edited() override {
+    const Lock lock(mutex_);
+    auto_->weights_edited();
+  }
   CheckpointSource checkpoint() override;
 
   bool is_over() override {
@@ -291,7 +299,9 @@ TrainerWork::Status BackgroundWork::status() {
           .dropped = auto_->mishaps().dropped,
           .batches_lost = auto_->mishaps().batches_lost,
           .position = auto_->position(),
-          .cadence = auto_->cadence()};
+          .cadence = auto_->cadence(),
+          .samples = auto_->samples().value(),
+          .throughput = auto_->samples().throughput()};
 }
 
 void BackgroundWork::average_until_stopped() {

@@ -27,7 +27,8 @@ void fetch_half_of_next(const float* stretch, std::size_t half) {
 // The part of a pass that one thread makes.
 class ChunkPasses {
  public:
-  ChunkPasses(const Pass& pass, const WeightMemory& weights) : pass_(pass), weights_(weights) {}
+  ChunkPasses(const Pass& pass, const WeightMemory& weights, KeptZeros& zeros)
+      : pass_(pass), weights_(weights), zeros_(zeros) {}
 
   PackedChunk pass_over(std::size_t chunk) {
     const ChunkShape& shape = pass_.chunks[chunk];
@@ -53,6 +54,7 @@ class ChunkPasses {
 
  private:
   void begin_chunk(std::size_t chunk, std::span<const Stretch> stretches) {
+    chunk_ = chunk;
     offset_ = pass_.chunks[chunk].tensors.first;
     means_.clear();
     pulls_.clear();
@@ -85,6 +87,7 @@ class ChunkPasses {
 
   void pass_over(std::span<const Stretch> bundle, std::span<float> own) {
     const std::size_t first = bundle[0].first;
+    if (pass_.order.notes_zeros) zeros_.note(chunk_, first, own, &pass_.anchor[offset_ + first]);
     if (pass_.overwrites) {
       std::copy_n(&pass_.anchor[offset_ + first], own.size(), own.begin());
     } else if (pass_.changes_weights()) {
@@ -134,10 +137,12 @@ class ChunkPasses {
   std::vector<ChunkUnpacker> means_;
   std::vector<ChunkUnpacker> pulls_;
   std::vector<ChunkUnpacker> under_way_;
+  std::size_t chunk_ = 0;
   std::size_t offset_ = 0;  // in the fragment
 
   const Pass& pass_;
   const WeightMemory& weights_;
+  KeptZeros& zeros_;
   double squares_ = 0;
 };
 
@@ -145,10 +150,11 @@ class ChunkPasses {
 
 PassResult pass_on_host(const Pass& pass, const WeightMemory& weights) {
   PassResult total{.packed = {pass.range.size(), std::vector<PackedChunk>(pass.chunks.size())}};
+  if (pass.order.notes_zeros) total.zeros = KeptZeros(pass.chunks.size());
   const std::vector<Range> batches = batches_of(pass.chunks);
   std::vector<PassResult> results(batches.size());
   in_parallel(batches.size(), [&](std::size_t i) {
-    ChunkPasses passes(pass, weights);
+    ChunkPasses passes(pass, weights, total.zeros);
     for (std::size_t chunk = batches[i].begin; chunk < batches[i].end; ++chunk) {
       total.packed.chunks[chunk] = passes.pass_over(chunk);
     }

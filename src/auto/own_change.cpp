@@ -100,6 +100,7 @@ Pass OwnChange::begin_pass(const PassOrder& order) {
 void OwnChange::end_pass(const PassOrder& order, PassResult result) {
   if (has_news()) device_has_anchor_ = false;
   if (is_discarded_) steps_ahead_ = 0;
+  if (order.notes_zeros && steps_ahead_ > 0) zeros_ = std::move(result.zeros);
   std::ranges::transform(explained_, result.rest, explained_.begin(), std::plus());
   base_ = anchor_;
   taken_.clear();

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "auto/pass.hpp"
@@ -53,6 +54,8 @@ class OwnChange {
   void anchor_caught_up(Values anchor);
   // The next pass sets the weights to the anchor. Returns the local steps that this undoes.
   std::uint64_t discard();
+  // As the weights were after the latest local step that a pass has looked for them.
+  KeptZeros take_zeros() { return std::exchange(zeros_, {}); }
 
   // --- the training side ---
 
@@ -89,6 +92,7 @@ class OwnChange {
   Values base_;  // where the kept means lead from the anchor that the weights have followed
   std::optional<PackedWork> waiting_;
   Packed under_way_;
+  KeptZeros zeros_;
   // Of the means that the weights lack.
   std::vector<TakenWork> taken_;
   Merge merges_{0, 0};  // their sum

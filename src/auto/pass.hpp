@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "auto/kept_zeros.hpp"
 #include "base/fragments.hpp"
 #include "base/stride.hpp"
 #include "codec/packing.hpp"
@@ -32,6 +33,7 @@ struct PassOrder {
   Codec codec = Codec::int1;
   std::uint32_t seed = 0;
   bool copies_weights = false;
+  bool notes_zeros = false;  // before it applies the averages
 };
 
 // The chunks of a peer's work that are in a mean. The others are empty.
@@ -76,6 +78,7 @@ struct PassResult {
   ChangeSketch change{};
   Packed packed{};
   Values weights{};  // if the order copies them
+  KeptZeros zeros{};
 };
 
 }  // namespace moshpit

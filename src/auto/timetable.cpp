@@ -24,17 +24,16 @@ Timetable::Timetable(const RunPlan& plan, std::span<const OwnChange> changes,
       turns_(plan.fragments),
       latest_fragment_(fragment_at(plan, steps_begun)) {}
 
-// Other peers' steps during this batch ran beside it, so it does not count on top of them.
-void Timetable::batch_ended(bool counts, Time now) {
+void Timetable::batch_ended(double samples, bool counts, Time now) {
   ++local_steps_;
-  if (counts && !is_last(position_before_batch_)) reach(position_before_batch_ + 1);
-  position_before_batch_ = position_;
+  position_.batch_ended(samples, counts, now);
   meter_.local_step_ended(now);
 }
 
 void Timetable::step_was_made(double samples, Time now) {
   ++steps_since_average_;
   samples_ += samples;
+  position_.batch_was_good(samples);
   latest_batch_ = samples;
   latest_batch_ended_ = now;
 }
@@ -42,15 +41,12 @@ void Timetable::step_was_made(double samples, Time now) {
 void Timetable::take_back_samples(double samples) {
   samples_ = std::max(0.0, samples_ - samples);
   latest_batch_ = std::min(latest_batch_, samples_);
+  position_.take_back(samples);
 }
 
 void Timetable::end() {
-  reach(last_position(plan_));
+  position_.close();
   local_steps_given_ = local_steps_;
-}
-
-bool Timetable::is_last(std::uint64_t position) const {
-  return plan_.steps > 0 && position >= last_position(plan_);
 }
 
 // Packing late keeps a change fresh, but another peer may begin its step a little early. A fragment
@@ -90,7 +86,7 @@ Codec Timetable::codec_for(std::uint32_t fragment, Time now) const {
   const OwnChange& change = changes_[fragment];
   const Duration age = std::max(now - turns_[fragment].began,
                                 time_of(change.steps_waiting() + change.steps_ahead()));
-  return codec_after(agreed_->costs, std::min(age, time_of(position_)));
+  return codec_after(agreed_->costs, std::min(age, time_of(position_.steps())));
 }
 
 bool Timetable::needs_average() const {
@@ -115,8 +111,8 @@ bool Timetable::may_overlap(const RunSeen& run, std::uint64_t next) const {
   if (plan_.steps > 0 && next >= plan_.steps) return false;
   if (run.newest_step >= next) return run.newest_step == next;
   const auto margin = static_cast<std::uint64_t>(cadence().value_or(Cadence()).period_in_steps());
-  return !is_hurried_ && between_steps() < meter_.averaging_step() &&
-         !is_last(position_ + margin + 1);
+  return !is_hurried_ && between_steps() < meter_.averaging_step() && !is_at_the_end() &&
+         !position_.is_last(position_.steps() + margin + 1);
 }
 
 // Where CPU time sets the period, the turns are spread over it, so that no local step has to make
@@ -138,7 +134,7 @@ std::optional<Time> Timetable::due_at(const RunSeen& run, std::uint64_t latest_s
   if (!under_way_.empty() && !may_overlap(run, latest_step + 1)) return std::nullopt;
   if (run.newest_step > latest_step || is_hurried_) return run.now;
   const std::uint32_t next = fragment_at(plan_, latest_step + 1);
-  const bool has_steps_left = latest_step / plan_.fragments < position_;
+  const bool has_steps_left = latest_step / plan_.fragments < position_.steps();
   const bool has_reason = changes_[next].steps_waiting() >= (agreed_ ? 1 : first_steps) || is_held;
   if (!has_steps_left || !has_reason) return std::nullopt;
   if (under_way_.empty()) return earliest_turn(next);
@@ -158,6 +154,7 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   latest_fragment_ = fragment;
   under_way_.push_back(fragment);
   is_hurried_ = false;
+  if (fragment == 0) position_.samples().turn_begins(now);
   const OwnChange& change = changes_[fragment];
   const Turn turn{now, local_steps_, samples_until(now), change.steps_waiting()};
   if (turns_[fragment].local_steps > 0) periods_.add(seconds(now - turns_[fragment].began));
@@ -169,13 +166,14 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
 
 // A peer that has missed a turn leaves the choice to its group, which takes the coarsest codec.
 Tempo Timetable::tempo(std::uint32_t fragment, Time now) const {
-  return {meter_.costs(), turns_[fragment].was_missed ? Codec::int4 : codec_for(fragment, now),
-          position_};
+  Tempo own{meter_.costs(), turns_[fragment].was_missed ? Codec::int4 : codec_for(fragment, now)};
+  position_.tell(own);
+  return own;
 }
 
 bool Timetable::saves_work() const {
   const double period = cadence().value_or(Cadence()).period_in_steps();
-  return has_company() && saves_work_for_the_end(position_, last_position(plan_), period);
+  return has_company() && saves_work_for_the_end(position_.steps(), position_.last_step(), period);
 }
 
 Duration Timetable::wait_for_batch() const {
@@ -191,8 +189,8 @@ void Timetable::turn_ended(const StepOutcome& outcome, Duration computing) {
   can_overlap_ = outcome.review && outcome.review->can_overlap;
   if (!outcome.report.rounds.empty()) steps_since_average_ = 0;
   if (!outcome.report.rounds.empty() && outcome.review->provenance.tempo) {
-    const Tempo& tempo = agreed_.emplace(*outcome.review->provenance.tempo);
-    reach(tempo.position);
+    if (outcome.review->provenance.ends_run) position_.end_here();
+    position_.hear(agreed_.emplace(*outcome.review->provenance.tempo));
     if (!outcome.review->is_outside) measure(outcome, computing);
   }
   if (is_at_the_end()) hurry();
@@ -219,7 +217,7 @@ void Timetable::state_arrived(std::uint64_t step, bool keeps_work, Time now) {
 
 void Timetable::begin_after(std::uint64_t step) {
   latest_fragment_ = fragment_at(plan_, step);
-  position_before_batch_ = position_;
+  position_.begin();
 }
 
 std::optional<Cadence> Timetable::cadence() const {

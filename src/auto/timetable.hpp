@@ -1,5 +1,5 @@
-// Timetable: when the fragments of an auto run take their turns, with which weight and codec, and
-// how far the run has come. base/costs.hpp turns the peers' measurements into a period. Pure.
+// Timetable: when the fragments of an auto run take their turns, with which weight and codec.
+// base/costs.hpp turns the peers' measurements into a period. Pure.
 #pragma once
 
 #include <algorithm>
@@ -12,6 +12,7 @@
 
 #include "auto/cost_meter.hpp"
 #include "auto/own_change.hpp"
+#include "auto/position.hpp"
 #include "base/provenance.hpp"
 #include "train/run_seen.hpp"
 
@@ -36,7 +37,7 @@ class Timetable {
   // --- local steps ---
 
   // `counts`: whether it may move the run's position. Of a batch with samples, good or bad.
-  void batch_ended(bool counts, Time now);
+  void batch_ended(double samples, bool counts, Time now);
   void batch_was_empty() { ++local_steps_; }
   void step_was_made(double samples, Time now);
   void take_back_samples(double samples);
@@ -80,13 +81,12 @@ class Timetable {
   std::optional<Cadence> observed_cadence() const;
   CostMeter& meter() { return meter_; }
 
-  // --- the run's optimizer steps, which never fall ---
+  // --- how far the run has come ---
 
-  std::uint64_t position() const { return position_; }
-  void reach(std::uint64_t position) { position_ = std::max(position_, position); }
+  Position& position() { return position_; }
+  const Position& position() const { return position_; }
   void end();
-  bool is_last(std::uint64_t position) const;
-  bool is_at_the_end() const { return is_last(position_); }
+  bool is_at_the_end() const { return position_.is_at_the_end(); }
   std::uint64_t local_steps() const { return local_steps_; }
   std::uint64_t local_steps_given() const { return local_steps_given_; }
   double latest_batch() const { return latest_batch_; }  // samples
@@ -103,6 +103,7 @@ class Timetable {
   const RunPlan& plan_;
   std::span<const OwnChange> changes_;
   CostMeter meter_;
+  Position position_{plan_};
   RecentValues periods_{15};
   std::vector<Turn> turns_;
   std::optional<Tempo> agreed_;  // in the latest step
@@ -110,8 +111,6 @@ class Timetable {
   std::deque<std::uint32_t> under_way_;  // the fragments, oldest first
   bool can_overlap_ = false;
   bool is_hurried_ = false;
-  std::uint64_t position_ = 0;
-  std::uint64_t position_before_batch_ = 0;
   std::uint64_t local_steps_ = 0;
   std::uint64_t local_steps_given_ = 0;
   std::uint64_t steps_since_average_ = 0;

@@ -80,8 +80,11 @@ StepRequest Turns::begin_change(Step& step) {
 
   Submission submission{inspect(step, {norm_of(step.given)}), replica_.anchor(fragment), buffers};
   submission.provenance.is_check = checks;
+  submission.provenance.ends_run = step.order.tempo.value_or(Tempo()).all_end;
   submission.provenance.brings_state = checks || replica_.lineage(fragment).is_state_needed();
-  if (step.order.tempo && !step.order.saves_work) submission.carry = parts_[fragment].rule.carry();
+  const bool is_plain = step.order.edit != EditRole::none;
+  if (step.order.tempo && (is_plain || !step.order.saves_work))
+    submission.carry = is_plain ? Carry() : parts_[fragment].rule.carry();
   submission.overlaps = is_under_way();
   std::optional<Tempo>& tempo = submission.provenance.tempo = step.order.tempo;
   submission.change =
@@ -92,8 +95,8 @@ StepRequest Turns::begin_change(Step& step) {
                       .fragment = fragment};
   submission.own_samples = request.weight;
   if (tempo) {
-    tempo->stride =
-        parts_[fragment].rule.report(step.work ? step.work->fresh : ChangeSketch(), steps);
+    const ChangeSketch fresh = step.work ? step.work->fresh : ChangeSketch();
+    if (!is_plain) tempo->stride = parts_[fragment].rule.report(fresh, steps);
     // Always with the same fragment, or a step that overlaps would bring the same summary again.
     if (fragment == 0) local_.moments().submit(submission, request.weight);
     follower_.mix_into(request, submission.change, step.order.since_last);
@@ -102,7 +105,19 @@ StepRequest Turns::begin_change(Step& step) {
   return request;
 }
 
+// Rounding has left small values where this peer's weights were zero. If all peers restore the same
+// zeros, the closing steps send nothing. Otherwise they average the difference.
+void Turns::restore_zeros(std::uint32_t fragment) {
+  OwnChange& change = local_.changes()[fragment];
+  const KeptZeros zeros = change.take_zeros();
+  if (zeros.is_empty()) return;
+  replica_.replace(fragment,
+                   zeros.restored_in(replica_.anchor(fragment), shapes_.chunks(fragment)));
+  change.anchor_jumped(replica_.anchor(fragment));
+}
+
 StepRequest Turns::begin_state(Step& step) {
+  restore_zeros(step.fragment);
   const auto buffers = step.fragment == 0 ? local_.buffers().values() : std::span<const float>();
   Submission submission{inspect(step, {norm_of(buffers)}), {}};
   const Values& anchor = replica_.anchor(step.fragment);
@@ -125,8 +140,11 @@ StepRequest Turns::begin_state(Step& step) {
 Provenance Turns::inspect(Step& step, Magnitude estimates) {
   const Magnitude update = is_closing(plan_, step.order.step) ? Magnitude() : update_of_model(step);
   const bool has_finite_anchor = replica_.note_movement(step.fragment);
-  const Lineage& lineage = replica_.lineage(step.fragment);
-  if (has_finite_anchor && std::isfinite(update.norm)) return lineage.provenance(update, estimates);
+  Lineage& lineage = replica_.lineage(step.fragment);
+  const bool is_judged = step.order.edit == EditRole::none;
+  if (!is_judged) lineage.forget_usual_norms();
+  if (has_finite_anchor && std::isfinite(update.norm))
+    return lineage.provenance(is_judged ? update : Magnitude(), estimates);
   mishaps_.warnings.add(divergence_warning());
   if (!has_finite_anchor)
     local_.changes()[step.fragment].anchor_jumped(replica_.anchor(step.fragment));
@@ -210,13 +228,14 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   const std::optional<Tempo>& tempo = review.provenance.tempo;
   const bool is_in_group = tempo && !review.is_outside && is_shared(outcome);
   has_met_others_ = true;
-  if (is_in_group) {
-    part.rule.observe(tempo->stride, tempo->position, last_position(plan_),
+  const bool follows_rule = is_in_group && step.order.edit == EditRole::none;
+  if (follows_rule) {
+    part.rule.observe(tempo->stride, tempo->position, step.order.last_position,
                       outcome.report.rounds.size() == 1);
   }
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
-  const bool is_merged = is_in_group && counts && !review.is_behind;
+  const bool is_merged = follows_rule && counts && !review.is_behind;
   Packed taken;
   if (step.work && had_weight)
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);

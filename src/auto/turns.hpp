@@ -13,6 +13,7 @@
 #include "auto/follower_share.hpp"
 #include "auto/local_model.hpp"
 #include "auto/replica.hpp"
+#include "auto/script_edit.hpp"
 #include "auto/update_rule.hpp"
 #include "train/warnings.hpp"
 
@@ -34,6 +35,8 @@ class Turns {
     std::optional<Tempo> tempo{};  // the run's last steps have none
     Duration since_last{0};        // the fragment's previous turn
     bool saves_work = false;       // it contributes a change of zero
+    EditRole edit = EditRole::none;
+    std::uint64_t last_position = 0;  // as Position::last_step()
   };
 
   // The arguments outlive it.
@@ -84,6 +87,7 @@ class Turns {
   void take_own_work(const Step& step);
   void take_last_work(const Step& step, const StepOutcome& outcome);
   void take_repair(const Step& step, const Review& review, bool keeps_work);
+  void restore_zeros(std::uint32_t fragment);
   void take_state(const Step& step, const StepOutcome& outcome);
   void discard_work(bool is_broken);
   void warn_of_standing(std::uint32_t fragment, bool was_newcomer);

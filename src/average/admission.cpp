@@ -33,6 +33,7 @@ std::vector<Provenance> provenances_in(const Group& group) {
 // Only from the notes, which all members have byte for byte.
 std::optional<Tempo> common_tempo(const std::vector<Provenance>& members) {
   std::optional<Tempo> common;
+  std::size_t editors = 0;
   for (const Provenance& member : members) {
     if (!member.tempo) continue;
     if (!common) common = member.tempo;
@@ -43,6 +44,11 @@ std::optional<Tempo> common_tempo(const std::vector<Provenance>& members) {
     common->moments = std::max(common->moments, member.tempo->moments);
     common->lacks_moments = common->lacks_moments || member.tempo->lacks_moments;
     common->delays_moments = common->delays_moments || member.tempo->delays_moments;
+    common->lacks_batch = common->lacks_batch || member.tempo->lacks_batch;
+    common->all_end = common->all_end && member.tempo->all_end;
+    common->batch = std::max(common->batch, member.tempo->batch);
+    editors += member.tempo->is_edited ? 1 : 0;
+    common->is_edited = 2 * editors > members.size();
   }
   return common;
 }
@@ -116,11 +122,16 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   own.weight *= verdict.factor;
   follow_tempo(group, vector);
   own.step_work = verdict_.step_work;
+  own.ends_run = std::ranges::any_of(members_, &Provenance::ends_run);
   for (std::size_t gauge = 0; gauge < own.gauges.size(); ++gauge) {
     own.gauges[gauge].usual = usual_after(members_, verdict_, self_, gauge, rules_.outlier_factor);
   }
   for (std::size_t i = 0; i < members_.size(); ++i) {
     if (!verdict_.members[i].outlier) own.history = std::max(own.history, members_[i].history + 1);
+  }
+  for (std::size_t i = 0; i < members_.size() && rounds_ == 0; ++i) {
+    review_.most_samples =
+        std::max(review_.most_samples, members_[i].weight * verdict_.members[i].factor);
   }
   review_.is_outlier = review_.is_outlier || verdict.outlier;
   review_.is_behind = !verdict.gives_state;

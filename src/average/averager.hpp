@@ -119,6 +119,7 @@ class Averager {
   bool leave_out(std::uint64_t step);
   // Lets everybody hear of the step before this peer begins it.
   void call_to(std::uint64_t step) { matchmaking_.step_begins(step); }
+  void expect_end_at(std::uint64_t step) { matchmaking_.expect_end_at(step); }
   Task<> await_member_in(std::uint64_t step) { return matchmaking_.await_member_in(step); }
   // Where a newcomer begins: the one that others may have just begun it can still join.
   std::uint64_t steps_over() const {

@@ -68,8 +68,12 @@ std::optional<std::uint64_t> newest_anchor(std::span<const Provenance> members,
 
 }  // namespace
 
+std::uint64_t fingerprint_of(const Sketch& sketch) {
+  return checksum(std::as_bytes(std::span(sketch)));
+}
+
 std::uint64_t fingerprint_of(const Provenance& member) {
-  return member.sketch ? checksum(std::as_bytes(std::span(*member.sketch))) : 0;
+  return member.sketch ? fingerprint_of(*member.sketch) : 0;
 }
 
 AnchorNews CommonAnchors::step_begins(std::uint64_t step, std::uint32_t fragment) {
@@ -167,6 +171,17 @@ void CommonAnchors::add_downloading(const PeerId& peer) {
       if (one.is_lent) one.holders.insert(peer);
     }
   }
+}
+
+void CommonAnchors::replayed_from(std::uint32_t fragment, StepAnchor anchor) {
+  Part& part = parts_[fragment];
+  const auto is_the_same = [&](const Kept& one) {
+    return one.anchor.fingerprint == anchor.fingerprint;
+  };
+  if (part.holders.empty() || part.kept.size() >= AnchorNews::most_kept ||
+      std::ranges::any_of(part.kept, is_the_same))
+    return;
+  part.kept.push_back({std::move(anchor), part.holders, {}, part.is_lent});
 }
 
 void CommonAnchors::replace(const Values& anchor, const Values& copy) {

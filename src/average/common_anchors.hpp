@@ -29,6 +29,7 @@ struct StepAnchor {
   std::uint64_t position = 0;  // the run's optimizer steps
 };
 
+std::uint64_t fingerprint_of(const Sketch& sketch);
 // 0 without a sketch.
 std::uint64_t fingerprint_of(const Provenance& member);
 
@@ -62,6 +63,8 @@ class CommonAnchors {
   void look_for_absent(const Links& links, Time now);
   // The peer gets the present anchors in a download. Those who download later get them too.
   void lend_to(const PeerId& peer);
+  // A replay has led from this anchor to the present one. Other peers may still be at it.
+  void replayed_from(std::uint32_t fragment, StepAnchor anchor);
   // An anchor has been moved to a file.
   void replace(const Values& anchor, const Values& copy);
   void clear();

@@ -73,6 +73,15 @@ TEST_F(CommonAnchorsTest, AKilledPeerIsSoonForgotten) {
   EXPECT_FALSE(anchors.keeps_any());
 }
 
+TEST_F(CommonAnchorsTest, AReplayKeepsTheAnchorThatItBeganWithUntilItsHoldersAreBack) {
+  healthy_step();
+  anchors.replayed_from(0, {{}, 77, 0, 2, 2});
+  anchors.replayed_from(0, {{}, 77, 0, 2, 2});
+  EXPECT_EQ(kept(), (Fingerprints{77, 1}));
+  healthy_step();
+  EXPECT_EQ(kept(), Fingerprints{2});
+}
+
 TEST(MergeTerms, ASideWeighsItsWorkSinceTheNewestCommonAnchor) {
   std::vector<Provenance> members(3);
   for (Provenance& one : members) {

@@ -77,6 +77,16 @@ inline std::uint64_t steps_of_work(const RunPlan& plan, std::uint64_t step) {
   return has_checks && plan.state_every > 1 ? step - step / plan.state_every : step;
 }
 
+inline bool counts_local_steps(const RunPlan& plan) {
+  return makes_local_steps(plan) && plan.period_time == Duration{0};
+}
+
+// The optimizer steps behind so many averaging steps.
+inline std::uint64_t optimizer_steps_until(const RunPlan& plan, std::uint64_t step) {
+  const std::uint64_t steps = steps_of_work(plan, step);
+  return counts_local_steps(plan) ? local_steps_until(plan, steps) : steps / plan.fragments;
+}
+
 // Whether replicas are compared exactly in this step. Each fragment has its own period for that.
 inline bool is_check(const RunPlan& plan, std::uint64_t step) {
   if (plan.mode == TrainingMode::moshpit_sgd || (plan.steps > 0 && step >= plan.steps))

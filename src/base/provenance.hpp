@@ -50,6 +50,11 @@ struct Tempo {
   // These hold for the group if they hold for one member.
   bool lacks_moments = false;   // it has never got the fleet's, so the others are to bring theirs
   bool delays_moments = false;  // it has weight and second moments, but has not brought them yet
+  bool lacks_batch = false;     // it has not ended a batch yet
+  // These hold for the group if they hold for all members, and for more than half.
+  bool all_end = false;    // as Provenance::ends_run
+  bool is_edited = false;  // it waits to share what its script has done to the weights
+  float batch = 0;         // its usual samples in a local step; the group takes the most
 };
 
 // What a member of an auto run tells its group, so that sides that were apart can merge
@@ -82,6 +87,7 @@ struct Provenance {
   bool is_mean = false;       // an earlier round has replaced the contribution
   bool brings_state = false;  // it offers its state to members whose replicas differ
   bool saw_apart = false;     // it has seen such members in this step, or heard of them
+  bool ends_run = false;      // before the plan's last step: it, or a member that it has met
   std::optional<Tempo> tempo{};
 
   // Only in auto mode.
@@ -114,6 +120,7 @@ struct Review {
   // Of the state that the step leaves, before the step's own work is added.
   Provenance provenance;
   double samples = 0;        // about so many are in the step's mean
+  double most_samples = 0;   // of one member of its first group
   bool is_outlier = false;   // this peer's contribution was left out as broken
   bool is_ahead = false;     // the mean is of older states than this peer's, which is to stay
   bool is_behind = false;    // a member had a better state, and this peer has not got it

@@ -19,7 +19,8 @@ namespace {
 
 // The file: this mark, u64 length of the header, the header, its SHA-256, the values of the
 // sections. All numbers are little-endian.
-constexpr std::string_view mark = "moshpit checkpoint 4\n";
+constexpr std::string_view mark = "moshpit checkpoint 5\n";
+constexpr std::string_view mark_of_version_4 = "moshpit checkpoint 4\n";  // without samples
 constexpr std::string_view mark_of_version_3 = "moshpit checkpoint 3\n";  // without auto mode
 constexpr std::string_view mark_of_version_2 = "moshpit checkpoint 2\n";  // without fragments
 constexpr std::string_view mark_of_version_1 = "moshpit checkpoint 1\n";
@@ -128,8 +129,9 @@ Result<Beginning> read_beginning(FileSystem::Reader& reader, const std::string& 
   if (!text.starts_with(mark_of_any_version)) {
     return damaged(file, "it does not start with moshpit's checkpoint signature");
   }
-  if (!text.starts_with(mark) && !text.starts_with(mark_of_version_3) &&
-      !text.starts_with(mark_of_version_2) && !text.starts_with(mark_of_version_1)) {
+  if (!text.starts_with(mark) && !text.starts_with(mark_of_version_4) &&
+      !text.starts_with(mark_of_version_3) && !text.starts_with(mark_of_version_2) &&
+      !text.starts_with(mark_of_version_1)) {
     return damaged(file, "its format is unknown, so try a newer version of moshpit");
   }
   const auto size = read_little_endian<std::uint64_t>(ByteView(start).subspan(mark.size()));

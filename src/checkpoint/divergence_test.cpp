@@ -322,14 +322,15 @@ TEST_F(CheckpointDivergence, Version2HoldsTheLongestLayout) {
   checkpoint.plan.layout.assign(layout_limit, 'x');
   checkpoint.plan.attachments = 3;
   checkpoint.plan.outlier_factor = 0;
+  checkpoint.plan.steps = checkpoint.plan.samples = 1000;
   save(checkpoint);
   EXPECT_TRUE(load_checkpoint(file(1)).value() == checkpoint);
   std::string line;
   std::getline(std::ifstream(file(1)), line);
-  EXPECT_EQ(line, "moshpit checkpoint 4");
+  EXPECT_EQ(line, "moshpit checkpoint 5");
   std::fstream(file(1)) << "moshpit checkpoint 2";
   EXPECT_TRUE(load_checkpoint(file(1)).ok());
-  std::fstream(file(1)) << "moshpit checkpoint 5";
+  std::fstream(file(1)) << "moshpit checkpoint 6";
   EXPECT_NE(load_checkpoint(file(1)).error().message().find("newer version"), std::string::npos);
 }
 

@@ -69,6 +69,7 @@ class Matchmaking final : public Service {
 
   // The run was at this step when this peer joined it. What others say is measured by it.
   void learn_clock(std::uint64_t step);
+  void expect_end_at(std::uint64_t step) { clock_.expect_end_at(step); }
   void expect_frequent_steps() { clock_.expect_frequent_steps(); }
 
   // This peer begins the step. The others hear of it: peers that still look for a group of an

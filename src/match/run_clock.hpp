@@ -24,6 +24,9 @@ class RunClock {
   // Auto mode makes a small jump's steps within seconds.
   void expect_frequent_steps() { small_jump_ = 16 * small_jump; }
 
+  // A run that is ended early jumps to this step, however far that is.
+  void expect_end_at(std::uint64_t step) { end_ = step; }
+
   // True if the step is newer than all before.
   bool advance(std::uint64_t step) {
     if (step <= newest_) return false;
@@ -46,7 +49,8 @@ class RunClock {
     const bool goes_on = as_far && before->teller == from && step >= before->step;
     far_step_ = FarStep{from, step, goes_on ? before->since : now};
     if (as_far && before->teller != from) return true;
-    if (step >= newest_ + furthest_jump) return false;
+    const bool is_the_end = step >= end_ && step < end_ + furthest_jump;
+    if (step >= newest_ + furthest_jump && !is_the_end) return false;
     return links < 2 || now - far_step_->since >= keeps_to_it;
   }
 
@@ -68,6 +72,7 @@ class RunClock {
   std::uint64_t small_jump_ = small_jump;
   std::uint64_t newest_ = 0;
   std::uint64_t own_step_ = 0;
+  std::uint64_t end_ = 0;
   std::optional<FarStep> far_step_;
 };
 

@@ -58,6 +58,8 @@ TEST(RunClock, WhoKnowsOnePeerOnlyBelievesItWithinReason) {
   RunClock clock;
   EXPECT_TRUE(clock.is_seconded(one, far_step, start, 1));
   EXPECT_FALSE(clock.is_seconded(one, 1'000'000'000, start, 1));
+  clock.expect_end_at(1'000'000'000);
+  EXPECT_TRUE(clock.is_seconded(one, 1'000'000'000, start, 1));
 }
 
 }  // namespace

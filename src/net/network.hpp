@@ -49,6 +49,7 @@ enum class Protocol : std::uint8_t {
   punch = 14,
   sighting = 15,
   proximity = 16,
+  extras = 17,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or

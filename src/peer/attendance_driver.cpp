@@ -130,6 +130,7 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
   }
   server_.set_open(duties.serves);
   if (!duties.keeps_follower) server_.dismiss_follower();
+  if (server_.follower_ends_run()) review.provenance.ends_run = true;
   review.follower_work = server_.step_ended(report, review.provenance);
 }
 
@@ -223,6 +224,7 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
     if (is_level) state = replayer.replay().take();
   }
   if (state && replayer.replay().bytes_of_weights() > 0) reunion_.forget_anchors();
+  if (state && reunion_.can_merge()) reunion_.replayed_from(attendance_.footing().base());
   bytes_of_weights_ += replayer.replay().bytes_of_weights();
   replayer_.reset();
   co_return state;

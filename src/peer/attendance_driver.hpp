@@ -39,7 +39,8 @@ class AttendanceDriver {
                   Review& review);
 
   std::optional<DownloadProgress> download_progress() const;
-  std::uint64_t bytes_of_weights() const { return bytes_of_weights_; }  // in its replays
+  // In its replays and merges.
+  std::uint64_t bytes_of_weights() const { return bytes_of_weights_ + reunion_.bytes_of_weights(); }
   // Whether a peer outside the rounds may be about to ask for the run's final state.
   bool expects_late_peer() const;
 

@@ -33,6 +33,8 @@ void AverageLog::step_ended(const StepOutcome& outcome, bool has_company, Time n
     if (averages_.size() > periods_observed * fragments_ + 1) averages_.pop_front();
     site_ = site_in(outcome.report.rounds.back());
   }
+  if (const auto& review = outcome.review)
+    samples_of_run_ = std::max(samples_of_run_, review->provenance.work + review->samples);
   const bool counts = outcome.review && (is_shared || !has_company) && first_step_;
   samples_ = (first_step_ ? faded(samples_, now) : 0) +
              (counts ? outcome.review->own_samples / fragments_ : 0);
@@ -42,6 +44,7 @@ void AverageLog::step_ended(const StepOutcome& outcome, bool has_company, Time n
 
 void AverageLog::add_to(PeerHealth& health, Time now) const {
   if (health.site.empty()) health.site = site_;
+  health.samples = samples_of_run_;
   if (first_step_ && now > *first_step_) {
     const double span = -fading_time * std::expm1(-seconds(now - *first_step_) / fading_time);
     health.merged_samples_per_second = faded(samples_, now) / span;

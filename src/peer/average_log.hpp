@@ -30,6 +30,7 @@ class AverageLog {
   std::optional<Time> first_step_;
   Time counted_at_{};
   std::string site_;
+  double samples_of_run_ = 0;
 };
 
 }  // namespace moshpit

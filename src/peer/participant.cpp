@@ -67,6 +67,7 @@ void Participant::become_member(RunPlan plan) {
   options.change_tensor_starts = tensor_starts_of_changes(plan);
   options.keeps_groups = plan.mode == TrainingMode::automatic;
   averager_.emplace(network_, directory_, std::move(options));
+  averager_->expect_end_at(plan.steps);
   plan_ = std::move(plan);
   progress_.emplace(network_, directory_, run_, *plan_, *averager_, name_, site_);
   if (plan_->mode == TrainingMode::automatic && plan_->fragments > 1)

@@ -23,6 +23,7 @@
 #include "peer/attendance_driver.hpp"
 #include "peer/bulletins.hpp"
 #include "peer/entrance.hpp"
+#include "peer/extras.hpp"
 #include "peer/helper_contacts.hpp"
 #include "peer/member_progress.hpp"
 #include "transfer/catch_up.hpp"
@@ -113,6 +114,7 @@ class Participant {
   Network& network() { return network_; }
   const Network& network() const { return network_; }
   Bulletins& bulletins() { return bulletins_; }
+  Extras& extras() { return extras_; }
   DialBack& dial_back() { return dial_back_; }
   KademliaDirectory& directory() { return directory_; }
 
@@ -143,6 +145,7 @@ class Participant {
   DialBack dial_back_;
   BandwidthProbe probe_{network_};
   Bulletins bulletins_{network_};
+  Extras extras_{network_};
   KademliaDirectory directory_;
   PieceRelay relay_{network_.loop()};
   Donor donor_;

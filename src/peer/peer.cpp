@@ -232,6 +232,19 @@ std::map<PeerId, std::string> Peer::bulletins() const {
   return door_->call([](Participant& one) { return one.bulletins().of_others(); });
 }
 
+Result<std::string> Peer::download_extras(const PeerId& donor, Duration timeout) {
+  return door_->run<Result<std::string>>(
+      left(), [=](Participant& one, Time) { return one.extras().download(donor, timeout); });
+}
+
+bool Peer::extras_are_wanted() const {
+  return door_->call([](Participant& one) { return one.extras().are_wanted(); });
+}
+
+void Peer::offer_extras(std::string bytes) {
+  door_->tell([own = std::move(bytes)](Participant& one) { one.extras().offer(own); });
+}
+
 void Peer::note_work(double samples, double samples_per_second) {
   door_->tell(
       [=](Participant& participant) { participant.note_work(samples, samples_per_second); });

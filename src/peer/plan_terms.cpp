@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "base/bytes.hpp"
+#include "base/fragments.hpp"
 #include "base/hash.hpp"
 #include "base/mode_name.hpp"
 
@@ -14,13 +15,24 @@ namespace {
 
 using PlanTerms = std::map<std::string, std::string>;
 
+constexpr const char* length_term = "the length";
+
+// Auto mode's averaging steps are nothing that a user has chosen.
+std::string length_in_words(const RunPlan& plan) {
+  if (plan.samples > 0) return fmt::format("{} samples", plan.samples);
+  if (plan.steps == 0) return "unlimited";
+  if (plan.mode == TrainingMode::automatic) return fmt::format("{} steps", last_position(plan));
+  return fmt::format("{} averaging steps (up to {} optimizer steps)", plan.steps,
+                     optimizer_steps_until(plan, plan.steps - 1));
+}
+
 PlanTerms fields_of(const RunPlan& plan) {
   constexpr std::array merge_rules{"auto", "add", "replace"};
   const auto text = [](const auto& value) { return fmt::format("{}", value); };
   const bool adapts = plan.largest_group > 0;
   return {
       {"the model", "'" + plan.model + "'"},
-      {"the number of averaging steps", text(plan.steps)},
+      {length_term, length_in_words(plan)},
       {"mode", name_of(plan.mode)},
       {"grid",
        adapts ? fmt::format("adaptive (groups of {})", plan.largest_group) : plan.grid.text()},
@@ -78,7 +90,7 @@ std::vector<std::string> plan_changes(const RunPlan& before, const RunPlan& afte
   std::vector<std::string> changes;
   PlanTerms old = fields_of(before);
   for (const auto& [name, value] : fields_of(after)) {
-    if (value != old[name])
+    if (value != old[name] && name != length_term)
       changes.push_back(fmt::format("{} from {} to {}", name, old[name], value));
   }
   if (before.settings != after.settings) changes.emplace_back("settings");

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "average/anchor_merge.hpp"
+#include "base/norms.hpp"
 #include "base/tensor_starts.hpp"
 
 namespace moshpit {
@@ -43,14 +44,32 @@ Reunion::Reunion(Network& network, Averager& averager, const Donor& donor, const
 Reunion::Step Reunion::step_begins(const StepRequest& request) {
   const Provenance& own = request.submission->provenance;
   if (!own.tempo || !own.has_state || averager_.grid().dimensions() > 1) {
-    anchors_.clear();
+    forget_anchors();
     return {};
+  }
+  if (auto replayed = before_replay_.extract(request.fragment)) {
+    StepAnchor& former = replayed.mapped();
+    former.fingerprint = fingerprint_of(sketch_of(former.values));
+    if (former.fingerprint != fingerprint_of(own))
+      anchors_.replayed_from(request.fragment, std::move(former));
   }
   Step step{request.fragment, anchors_.step_begins(request.step, request.fragment),
             anchors_.kept(request.fragment)};
   step.anchors.insert(step.anchors.begin(), {request.submission->state, fingerprint_of(own),
                                              own.work, request.step, own.tempo->position});
   return step;
+}
+
+void Reunion::forget_anchors() {
+  anchors_.clear();
+  before_replay_.clear();
+}
+
+void Reunion::replayed_from(const RunState& base) {
+  for (std::uint32_t i = 0; i < base.work_by_fragment.size(); ++i) {
+    before_replay_.try_emplace(
+        i, StepAnchor{base.more[i], 0, base.work_by_fragment[i], base.step, base.position});
+  }
 }
 
 Task<std::optional<RoundReport>> Reunion::merge(const Step& step, Admission& admission) {
@@ -79,6 +98,7 @@ Task<> Reunion::hand_on(Admission& admission, MergeTerms terms, Values merged, d
                                         : WeightedVector(terms.base.values, 0);
   const Group group = part_of(*admission.group_for_state(), terms.handed_on);
   const auto report = co_await averager_.average_state_in(group, state);
+  if (!terms.has_base) bytes_of_weights_ += report.bytes_received;
   if (terms.has_base || !std::ranges::all_of(report.chunks, &ChunkReport::averaged)) co_return;
   admission.anchors_merged(std::move(state.values),
                            best + total_weight_of(report.chunks.front()) - 1);
@@ -136,7 +156,7 @@ Task<> Reunion::dial(Contact peer) {
 }
 
 void Reunion::state_replaced(std::span<const PeerId> donors, Review& review) {
-  if (review.is_outside) anchors_.clear();
+  if (review.is_outside) forget_anchors();
   warn_of_dropped_work(donors, true, review);
 }
 

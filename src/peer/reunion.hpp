@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -40,9 +41,12 @@ class Reunion {
   // This peer has downloaded them. So may any other that is linked.
   void state_downloaded();
   // The kept anchors are no ancestors of downloaded weights, which may be those of another side.
-  void forget_anchors() { anchors_.clear(); }
+  void forget_anchors();
+  // A replay has added the members' results to this replica.
+  void replayed_from(const RunState& base);
   void replace(const Values& part, const Values& copy) { anchors_.replace(part, copy); }
 
+  std::uint64_t bytes_of_weights() const { return bytes_of_weights_; }  // handed on to this peer
   bool can_merge() const { return anchors_.keeps_any(); }
   bool keeps_anchor_for(const PeerId& peer) const { return anchors_.keeps_any_for(peer); }
 
@@ -61,6 +65,9 @@ class Reunion {
   const Donor& donor_;
   const RunPlan& plan_;
   CommonAnchors anchors_;
+  // By fragment, until its next step. Their fingerprints take too long to compute all at once.
+  std::map<std::uint32_t, StepAnchor> before_replay_;
+  std::uint64_t bytes_of_weights_ = 0;
   std::set<PeerId> dialled_;
   TaskGroup dials_{network_.loop()};
 };

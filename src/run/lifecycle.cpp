@@ -33,16 +33,19 @@ bool has_another_invite(const Circumstances& given) {
 }
 
 std::vector<std::string> changes_on_resume(const Circumstances& given, const RunPlan& plan) {
-  RunPlan before = given.checkpoint->plan;
+  const RunPlan& before = given.checkpoint->plan;
   const bool had_ended = before.steps > 0 && given.checkpoint->step >= before.steps;
   const std::uint64_t length =
       given.optimizer_steps > 0 ? given.optimizer_steps : length_of_run(plan);
   const bool is_as_long =
       length_of_run(before) == length_of_run(plan) || steps_for(before, length) == before.steps;
-  before.steps = plan.steps;
   std::vector<std::string> changes = plan_changes(before, plan);
-  if (had_ended || !is_as_long)
+  if (plan.samples > 0) {
+    if (plan.samples != before.samples)
+      changes.push_back(fmt::format("samples to {}", plan.samples));
+  } else if (had_ended || !is_as_long) {
     changes.push_back(length > 0 ? fmt::format("steps to {}", length) : "no last step");
+  }
   if (has_another_invite(given)) changes.emplace_back("another invite");
   return changes;
 }
@@ -64,6 +67,7 @@ void explain_resume(const Circumstances& given, const ResumePoint& point, Course
 
 Result<Course> decide(const Circumstances& circumstances) {
   Course course = without_checkpoint(circumstances);
+  course.invite = circumstances.invite;
   const bool knows_plan = course.action != Course::Action::join || circumstances.live_step;
   if (circumstances.checkpoint == nullptr || !knows_plan) return course;
   const Checkpoint& checkpoint = *circumstances.checkpoint;

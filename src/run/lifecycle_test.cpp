@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "moshpit/meeting.hpp"
+#include "peer/premade_invite.hpp"
 #include "run/resume_point.hpp"
 #include "train/checkpoint_notes.hpp"
 
@@ -45,6 +46,33 @@ TEST(Lifecycle, AFinishedRunGoesOnOnlyWithMoreSteps) {
   EXPECT_EQ(decide({outer_plan(101, 16), 101, {}, &last})->step, 6U);
   EXPECT_EQ(decide({outer_plan(200, 8), 200, {}, &last})->reason,
             "Continuing after step 100, with changes: period from 16 to 8, steps to 200.");
+}
+
+TEST(Lifecycle, ARunThatWasEndedEarlyGoesOnOnlyWithMoreSteps) {
+  const RunPlan plan = outer_plan(1000, 16);
+  const Checkpoint last{plan, {}, plan.steps, 0, {}, {{position_note, "100"}}};
+  EXPECT_EQ(decide({plan, 1000, {}, &last})->action, Action::finished);
+  EXPECT_EQ(decide({outer_plan(2000, 16), 2000, {}, &last})->step, 6U);
+}
+
+TEST(Lifecycle, AFinishedRunGoesOnOnlyWithMoreSamples) {
+  const RunPlan plan = with_samples(outer_plan(1, 16), 500);
+  const Checkpoint last{plan, {}, plan.steps, 0, {}, {{work_note, "490"}}};
+  EXPECT_EQ(decide({plan, 0, {}, &last})->action, Action::finished);
+  const Course longer = decide({with_samples(plan, 800), 0, {}, &last}).value();
+  EXPECT_EQ(longer.action, Action::start);
+  EXPECT_TRUE(longer.reason.ends_with("with changes: samples to 800.")) << longer.reason;
+}
+
+TEST(Lifecycle, OnlyAnInviteThatMayBeOldKeepsTheFormerDefault) {
+  Invite invite = new_invite({"node:1"}).value();
+  invite.secret.assign(Invite::secret_size, std::byte{1});
+  invite.run = premade_run_id(invite.secret);
+  EXPECT_EQ(default_mode(invite), TrainingMode::moshpit_sgd);
+  mark_for_auto_mode(invite);
+  EXPECT_TRUE(is_premade(invite));
+  EXPECT_EQ(default_mode(invite), TrainingMode::automatic);
+  EXPECT_EQ(default_mode(std::nullopt), TrainingMode::automatic);
 }
 
 TEST(Lifecycle, EveryScheduleContinuesAtTheSameOptimizerStep) {

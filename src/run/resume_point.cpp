@@ -11,10 +11,6 @@
 namespace moshpit {
 namespace {
 
-bool counts_local_steps(const RunPlan& plan) {
-  return makes_local_steps(plan) && plan.period_time == Duration{0};
-}
-
 bool has_ended(const Checkpoint& checkpoint) {
   return checkpoint.plan.steps > 0 && checkpoint.step >= checkpoint.plan.steps;
 }
@@ -22,7 +18,8 @@ bool has_ended(const Checkpoint& checkpoint) {
 std::uint64_t optimizer_steps_in(const Checkpoint& checkpoint) {
   const RunPlan& plan = checkpoint.plan;
   if (const std::uint64_t noted = position_in(checkpoint); noted > 0) return noted;
-  if (has_ended(checkpoint)) return length_of_run(plan);
+  // With a length in samples, the steps only number the averages, and can begin again.
+  if (has_ended(checkpoint)) return plan.samples > 0 ? plan.period : length_of_run(plan);
   const std::uint64_t since = counts_local_steps(plan) ? partial_period_in(checkpoint).steps : 0;
   return std::min(optimizer_steps_at(plan, checkpoint.step) + since,
                   optimizer_steps_at(plan, checkpoint.step + 1));
@@ -35,6 +32,18 @@ std::uint64_t step_after(const RunPlan& plan, std::uint64_t optimizer_steps) {
   return step;
 }
 
+// A run that a script has ended early is finished too, unless it is given a greater length.
+bool has_ended_for(const Checkpoint& checkpoint, const RunPlan& plan, std::uint64_t wanted) {
+  const RunPlan& old = checkpoint.plan;
+  if (plan.samples > 0) {
+    const auto samples = static_cast<double>(plan.samples);
+    return plan.samples <= old.samples || noted_amount(checkpoint, work_note) >= samples;
+  }
+  const std::uint64_t done = optimizer_steps_in(checkpoint);
+  const bool was_early = old.samples == 0 && steps_for(old, done) < old.steps;
+  return done >= wanted || (was_early && steps_for(old, wanted) <= old.steps);
+}
+
 void set_note(Checkpoint& checkpoint, std::string_view name, std::uint64_t value) {
   std::erase_if(checkpoint.notes, [name](const auto& note) { return note.first == name; });
   checkpoint.notes.emplace_back(name, std::to_string(value));
@@ -43,8 +52,7 @@ void set_note(Checkpoint& checkpoint, std::string_view name, std::uint64_t value
 }  // namespace
 
 std::uint64_t optimizer_steps_at(const RunPlan& plan, std::uint64_t step) {
-  const std::uint64_t steps = steps_of_work(plan, step);
-  return counts_local_steps(plan) ? local_steps_until(plan, steps) : steps / plan.fragments;
+  return optimizer_steps_until(plan, step);
 }
 
 std::uint64_t length_of_run(const RunPlan& plan) {
@@ -57,10 +65,12 @@ ResumePoint resume_point(const Checkpoint& checkpoint, const RunPlan& plan,
   const std::uint64_t done = optimizer_steps_in(checkpoint);
   const bool counts_alike = old.period == plan.period && old.fragments == plan.fragments &&
                             old.state_every == plan.state_every;
-  const bool is_as_long = optimizer_steps == 0 && counts_alike && old.steps == plan.steps;
+  const bool is_as_long = optimizer_steps == 0 && counts_alike && old.steps == plan.steps &&
+                          old.samples == plan.samples;
   const std::uint64_t wanted = optimizer_steps > 0 ? optimizer_steps : length_of_run(plan);
-  const bool has_enough =
-      has_ended(checkpoint) ? is_as_long || done >= wanted : done > length_of_run(plan);
+  const bool has_enough = has_ended(checkpoint)
+                              ? is_as_long || has_ended_for(checkpoint, plan, wanted)
+                              : done > length_of_run(plan);
   if (plan.steps > 0 && has_enough) return {plan.steps, done, true};
   if (counts_alike && !has_ended(checkpoint)) return {checkpoint.step, done};
   // Releases up to 0.2.0 count the closing step as a period, and their runs go on as they did.

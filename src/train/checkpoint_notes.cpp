@@ -90,6 +90,8 @@ void load_state(const Checkpoint& checkpoint, SharedState& training) {
   training.load_state(checkpoint.find(state_section)->values, checkpoint.step,
                       Training::Standing::level, noted_amount(checkpoint, work_note));
   training.reach(position_in(checkpoint));
+  if (const double samples = noted_amount(checkpoint, samples_note); samples > 0)
+    training.samples().restart(samples);
 }
 
 CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, const RunPlan& plan) {

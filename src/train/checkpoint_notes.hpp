@@ -19,6 +19,9 @@ inline constexpr const char* local_section = "local";
 // Checkpoints of release 0.1.0 lack it: all peers that go on from one count from 0.
 inline constexpr const char* work_note = "work";
 
+// Of a run whose length is in samples. Unlike the work, it includes those that are in no average.
+inline constexpr const char* samples_note = "samples";
+
 // Of a run that has ended. Releases up to 0.2.0 did not write it.
 inline constexpr const char* finished_note = "finished";
 

@@ -42,6 +42,8 @@ class InlineWork final : public TrainerWork {
     tell_work();
     return report;
   }
+  void end_run() override { training_.end_run(); }
+  void weights_edited() override { training_.weights_edited(); }
   CheckpointSource checkpoint() override {
     CheckpointSource source = checkpoint_of(training_, model_, peer().plan());
     source.head.step = link_.checkpoint_step();
@@ -57,7 +59,9 @@ class InlineWork final : public TrainerWork {
             .local_steps = training_.local_steps(),
             .local_steps_given = training_.local_steps_given(),
             .dropped = training_.dropped(),
-            .batches_lost = training_.batches_lost()};
+            .batches_lost = training_.batches_lost(),
+            .samples = training_.samples().value(),
+            .throughput = training_.samples().throughput()};
   }
   std::vector<std::string> take_warnings() override { return training_.take_warnings(); }
 
@@ -94,7 +98,7 @@ class InlineWork final : public TrainerWork {
 
 std::vector<StepReport> InlineWork::after_batch(double samples) {
   absence_.is_back(RealLoop::now());
-  training_.add_batch(samples);
+  training_.add_batch(samples, RealLoop::since_boot());
   speed_.worked(samples, RealLoop::now() - batch_began_);
   tell_work();
   std::vector<StepReport> applied;

@@ -42,6 +42,10 @@ bool Lineage::note_movement(const Sketch& sketch) {
   return true;
 }
 
+void Lineage::forget_usual_norms() {
+  for (Gauge& gauge : provenance_.gauges) gauge.usual = {};
+}
+
 void Lineage::note_optimizer_settings(std::string settings) {
   provenance_.optimizer_settings = std::move(settings);
 }

@@ -33,6 +33,8 @@ class Lineage {
   bool note_movement(const Sketch& sketch);
   // Without replicas, the norm of the parameters shows what a bad update did while nobody looked.
   void note_parameters(Magnitude magnitude) { provenance_.gauges[movement_gauge].now = magnitude; }
+  // The parameters have jumped on purpose, so earlier norms are no measure for the next ones.
+  void forget_usual_norms();
   void note_optimizer_settings(std::string settings);
 
   Provenance provenance(Magnitude update, Magnitude estimates) const;

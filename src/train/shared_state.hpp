@@ -16,6 +16,7 @@
 #include "train/lineage.hpp"
 #include "train/partial_period.hpp"
 #include "train/run_seen.hpp"
+#include "train/sample_count.hpp"
 
 namespace moshpit {
 
@@ -43,6 +44,7 @@ class SharedState {
   // Only in auto mode: the run's optimizer steps, which never fall.
   virtual std::uint64_t position() const = 0;
   virtual void reach(std::uint64_t position) = 0;
+  virtual SampleCount& samples() = 0;
   // As Review::is_outside. Such a peer offers no state, and downloads the final one.
   virtual bool is_outside() const = 0;
   virtual void set_outside(bool is_outside) = 0;
@@ -108,6 +110,7 @@ class SharedStateOf final : public SharedState {
 
   const RunPlan& plan() const override { return machine_.plan(); }
   Standing standing() const override { return machine_.standing(); }
+  SampleCount& samples() override { return machine_.samples(); }
   double work() const override { return machine_.work(); }
   std::uint64_t steps_begun() const override { return machine_.steps_begun(); }
   std::uint64_t step_of_state() const override { return machine_.step_of_state(); }

@@ -52,6 +52,7 @@ StepRequest StepBuilder::begin(StepUnderWay step) {
 Submission StepBuilder::submit(StepUnderWay& step) {
   Fragment& fragment = state_.fragment_of(step);
   Submission submission{step.repeats ? fragment.lineage.provenance({}, {}) : inspect(step), {}};
+  submission.provenance.ends_run = step.ends_run;
   const bool checks = submission.provenance.is_check = is_check(plan_, step.number);
   const std::span<const float> buffers = fragment.model.statistics;
   if (checks) submission.buffers = std::vector<float>(buffers.begin(), buffers.end());

@@ -31,6 +31,7 @@ struct StepUnderWay {
   bool takes_work = false;    // all but those that average the state between changes
   bool others_began = false;  // they began it before this peer
   bool repeats = false;       // it is given what all members held after the step before
+  bool ends_run = false;
   LocalWork work{};
   bool was_discarded = false;  // that work, since the step began
   Values given{};

@@ -31,6 +31,9 @@ CheckpointSource whole_checkpoint(TrainerWork& work) {
   source.head.run = work.peer().run();
   const std::uint64_t last = source.head.plan.steps;
   if (last > 0 && source.head.step >= last) source.head.notes.emplace_back(finished_note, "1");
+  if (source.head.plan.samples > 0) {
+    source.head.notes.emplace_back(samples_note, fmt::format("{}", work.status().samples));
+  }
   if (const auto loss = work.smoothed_loss()) {
     source.head.notes.emplace_back(loss_note, fmt::format("{}", *loss));
   }
@@ -128,6 +131,18 @@ std::vector<StepReport> Trainer::after_batch(double samples, std::optional<doubl
 std::optional<StepReport> Trainer::within_batch() { return work_->within_batch(); }
 std::optional<StepReport> Trainer::wait_for_step() { return work_->wait_for_step(); }
 std::vector<StepReport> Trainer::end_period() { return work_->end_period(); }
+Result<void> Trainer::end_run() {
+  if (work_->peer().plan().steps == 0) {
+    return Error(ErrorCode::invalid_argument,
+                 "An endless run has no closing steps: give the plan more steps than you need.");
+  }
+  work_->end_run();
+  while (!finished()) work_->end_period();
+  return {};
+}
+void Trainer::weights_edited() { work_->weights_edited(); }
+double Trainer::samples() const { return work_->status().samples; }
+Throughput Trainer::throughput() const { return work_->status().throughput; }
 bool Trainer::finished() const { return work_->peer().has_left() || work_->is_over(); }
 Result<StepReport> Trainer::finish() {
   if (finished()) work_->clock().stop();

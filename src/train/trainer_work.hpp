@@ -12,6 +12,7 @@
 
 #include "checkpoint/checkpoint_folder.hpp"
 #include "moshpit/peer.hpp"
+#include "moshpit/throughput.hpp"
 #include "moshpit/trained_model.hpp"
 #include "train/goodput_clock.hpp"
 #include "train/smoothed_loss.hpp"
@@ -30,6 +31,8 @@ class TrainerWork {
     double batches_lost = 0;
     std::uint64_t position = 0;
     std::optional<Cadence> cadence{};
+    double samples = 0;
+    Throughput throughput{};
   };
 
   explicit TrainerWork(Peer& peer) : peer_(peer) {}
@@ -44,6 +47,9 @@ class TrainerWork {
   virtual std::optional<StepReport> wait_for_step() = 0;
   virtual std::vector<StepReport> end_period() = 0;
   virtual Result<StepReport> finish() = 0;
+  // is_over() follows within a few calls of end_period().
+  virtual void end_run() = 0;
+  virtual void weights_edited() = 0;
   // Without the plan, the run and the loss. It is valid until the next call.
   virtual CheckpointSource checkpoint() = 0;
 

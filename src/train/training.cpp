@@ -6,6 +6,7 @@
 #include "base/hash.hpp"
 #include "train/model_memory.hpp"
 #include "train/step_builder.hpp"
+#include "train/step_effect.hpp"
 
 namespace moshpit {
 
@@ -13,9 +14,43 @@ Training::Training(RunPlan plan, TrainedModel model, std::uint64_t steps_begun, 
                    Time now)
     : state_(std::move(plan), std::move(model), steps_begun, standing), schedule_(now) {}
 
-void Training::add_batch(double samples) {
+void Training::add_batch(double samples, Time now) {
   schedule_.batch_ended(samples != 0);
+  samples_.batch_ended(samples, now);
+  if (samples_.has_reached(plan().samples)) end_run();
   state_.add_batch(samples);
+}
+
+void Training::weights_edited() {
+  for (Fragment& fragment : state_.fragments()) fragment.lineage.forget_usual_norms();
+}
+
+double Training::progress(const Run& run) const {
+  if (plan().samples == 0) return schedule_.progress(state_, run);
+  return is_over(run) ? 1 : std::min(1.0, samples_.value() / static_cast<double>(plan().samples));
+}
+
+bool Training::is_due(const Run& run) const {
+  if (is_under_way() || is_over(run)) return false;
+  return wants_end_ || schedule_.is_due(state_, run);
+}
+
+bool Training::is_over(const Run& run) const {
+  return (is_ended_ && !is_under_way()) || StepSchedule::is_over(state_, run);
+}
+
+void Training::settle(StepOutcome outcome) {
+  const StepUnderWay& step = state_.under_way().front();
+  const bool counts =
+      step.takes_work && fragment_at(plan(), step.number) == 0 && !outcome.report.rounds.empty();
+  const bool has_others = counts && is_shared(outcome);
+  const std::shared_ptr<const Review> review = outcome.review;
+  if (!outcome.report.rounds.empty() && review->provenance.ends_run) {
+    wants_end_ = true;
+    is_ended_ = is_ended_ || is_shared(outcome) || step.is_lone(outcome.report);
+  }
+  StepSettler(state_, schedule_, remains_).settle(std::move(outcome));
+  if (counts) samples_.turn_ended(*review, state_.fragments()[0].lineage.work(), has_others);
 }
 
 void Training::settle_batches() {
@@ -29,6 +64,8 @@ StepRequest Training::begin(const Run& run) {
   step.number = std::max(latest_step() + 1, run.newest_step);
   step.what = averaged_at(plan(), step.number);
   step.takes_work = step.what == Averaged::change || !has_replicas(plan());
+  if (step.takes_work && fragment_at(plan(), step.number) == 0) samples_.turn_begins(run.now);
+  step.ends_run = wants_end_;
   // To the run's last step all are called before anybody begins it.
   step.others_began = run.newest_step > latest_step() && step.number != plan().steps;
   StepRequest request = StepBuilder(state_, remains_.snapshot).begin(std::move(step));
@@ -39,6 +76,8 @@ StepRequest Training::begin(const Run& run) {
 // Moshpit SGD hands over its last work with the first closing steps, the others before those.
 std::optional<StepRequest> Training::begin_closing(Run run) {
   if (steps_begun() >= last_closing_step(plan())) return std::nullopt;
+  // Nobody makes the steps between, so this peer does not lack them.
+  if (is_ended_) state_.set_steps_begun(std::max(steps_begun(), plan().steps - 1));
   const std::uint64_t first_closing = plan().steps + plan().fragments;
   // A peer that begins the closing and lacks no work has the run's model, even if nobody else
   // comes. The others have to meet somebody.

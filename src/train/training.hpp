@@ -18,6 +18,7 @@
 #include "moshpit/peer.hpp"
 #include "moshpit/trained_model.hpp"
 #include "train/run_seen.hpp"
+#include "train/sample_count.hpp"
 #include "train/step_schedule.hpp"
 #include "train/step_settler.hpp"
 #include "train/trained_state.hpp"
@@ -35,14 +36,17 @@ class Training {
 
   // The gradients of a batch lie in the model. With a local way to train, its optimizer makes a
   // step. Requires: samples >= 0.
-  void add_batch(double samples);
+  void add_batch(double samples, Time now = {});
+  // These two are as in moshpit/trainer.hpp.
+  void end_run() { wants_end_ = true; }
+  void weights_edited();
   // Batches had gradients that are not finite.
   void skip_batches(std::uint64_t count) { state_.skip_batches(count); }
   // Waits to hear which batches a device has found bad. begin() does so too.
   void settle_batches();
 
   // Whether an averaging step is to begin. Never while one is under way.
-  bool is_due(const Run& run) const { return schedule_.is_due(state_, run); }
+  bool is_due(const Run& run) const;
   // Requires: no step is under way.
   StepRequest begin(const Run& run);
   bool is_under_way() const { return state_.is_under_way(); }
@@ -54,13 +58,12 @@ class Training {
   // added up. Not where the gradients themselves are averaged, nor where nobody works beside a
   // step.
   bool goes_on_within_batch() const { return makes_local_steps(plan()) && plan().overlap > 0; }
-  void settle(StepOutcome outcome) {
-    StepSettler(state_, schedule_, remains_).settle(std::move(outcome));
-  }
+  void settle(StepOutcome outcome);
   void abandon() { StepSettler(state_, schedule_, remains_).abandon(); }
 
   // The part of the run's work that is done, from 0 to 1.
-  double progress(const Run& run) const { return schedule_.progress(state_, run); }
+  double progress(const Run& run) const;
+  SampleCount& samples() { return samples_; }
   // False if the local work that no group has judged yet is plainly broken.
   bool has_sound_work() { return state_.has_sound_work(); }
   // What state() lacks of the current period.
@@ -88,10 +91,11 @@ class Training {
   void load_state(std::span<const float> state, std::uint64_t step, Standing standing,
                   double work = 0) {
     state_.load_state(state, step, standing, work);
+    samples_.restart(work);
   }
   void take_up(const RunState& downloaded);
   void continue_period(const PartialPeriod& period, std::span<const float> parameters);
-  bool is_over(const Run& run) const { return StepSchedule::is_over(state_, run); }
+  bool is_over(const Run& run) const;
   std::optional<StepRequest> begin_closing(Run run);
   bool has_final_state() const { return state_.has_final_state(); }
 
@@ -115,6 +119,9 @@ class Training {
   TrainedState state_;
   StepSchedule schedule_;
   StepRemains remains_;
+  SampleCount samples_;
+  bool wants_end_ = false;  // before the plan's last step
+  bool is_ended_ = false;   // a group has agreed on that
 };
 
 }  // namespace moshpit

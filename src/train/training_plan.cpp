@@ -96,4 +96,11 @@ std::uint64_t steps_for(const RunPlan& plan, std::uint64_t local_steps) {
   return together + together / changes_between_states + 1;
 }
 
+RunPlan with_samples(RunPlan plan, std::uint64_t samples) {
+  constexpr std::uint64_t unreached = std::uint64_t{1} << 31;  // 256 times this still fits a step
+  plan.samples = samples;
+  plan.steps = steps_for(plan, unreached);
+  return plan;
+}
+
 }  // namespace moshpit

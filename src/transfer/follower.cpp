@@ -46,7 +46,7 @@ Task<std::optional<RunState>> Follower::first_state() {
   own_ = {};
   const Magnitude none;
   for (std::uint32_t i = 0; i < layout_.plan().fragments && !transfer.has_failed; ++i) {
-    const bool has_begun = co_await submit(i, none, 0);  // its work counts from now
+    const bool has_begun = co_await submit(i, none, 0, false);  // its work counts from now
     transfer.has_failed = !has_begun;
   }
   if (transfer.has_failed) co_return std::nullopt;
@@ -63,7 +63,8 @@ Task<std::optional<StepOutcome>> Follower::exchange(StepRequest request) {
   if (transfer.has_failed) co_return std::nullopt;
   cycle_ = (network_.loop().now() - began) * layout_.plan().fragments;
   const Magnitude update = request.submission->provenance.gauges[update_gauge].now;
-  const bool was_taken = co_await submit(request.fragment, update, request.weight);
+  const bool ends_run = request.submission->provenance.ends_run;
+  const bool was_taken = co_await submit(request.fragment, update, request.weight, ends_run);
   if (!was_taken) co_return std::nullopt;
   co_return outcome_of(request, std::move(transfer.mean));
 }
@@ -104,11 +105,13 @@ bool Follower::take(ByteView answer, const ReplicaLayout::Piece& piece, Transfer
   return layout_.apply(*update, piece, values);
 }
 
-Task<bool> Follower::submit(std::uint32_t fragment, Magnitude update, double samples) {
+Task<bool> Follower::submit(std::uint32_t fragment, Magnitude update, double samples,
+                            bool ends_run) {
   const ReplicaQuestion question{.kind = ReplicaQuestion::Kind::submit,
                                  .index = fragment,
                                  .update = update,
-                                 .samples = samples};
+                                 .samples = samples,
+                                 .ends_run = ends_run};
   const Bytes answer = co_await ask_member(network_, sponsor_, question);
   auto head = decode_replica_head(answer);
   if (!head || head->work.size() != layout_.plan().fragments) co_return false;

@@ -44,7 +44,7 @@ class Follower {
   Task<> carry_pieces(Transfer& transfer);
   ReplicaQuestion question_for(std::uint32_t index, const StepRequest* request) const;
   bool take(ByteView answer, const ReplicaLayout::Piece& piece, Transfer& transfer) const;
-  Task<bool> submit(std::uint32_t fragment, Magnitude update, double samples);
+  Task<bool> submit(std::uint32_t fragment, Magnitude update, double samples, bool ends_run);
   Review review_of(const StepRequest& request) const;
   StepOutcome outcome_of(const StepRequest& request, Packed mean) const;
 

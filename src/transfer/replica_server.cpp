@@ -152,6 +152,7 @@ Bytes ReplicaServer::answer_follower(ReplicaQuestion question) {
   const Time now = network_.loop().now();
   ReplicaHead own = head();
   own.provenance = latest_[question.index];
+  follower_ends_run_ = follower_ends_run_ || question.ends_run;
   own.verdict = sponsorship_->submit(question, latest_[question.index], own.step, now);
   return encode(own);
 }

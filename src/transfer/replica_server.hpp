@@ -36,6 +36,7 @@ class ReplicaServer final : public Service {
   void dismiss_follower() { sponsorship_.reset(); }
   // Returns the follower's work that has come since the last call.
   std::vector<FollowerWork> step_ended(const StepReport& report, const Provenance& provenance);
+  bool follower_ends_run() const { return follower_ends_run_; }
   // The longest period that a peer has asked for, which is catching up over a site's slow link.
   Duration period_asked_for() const;
   // Whether a linked peer has taken pieces here, and has not been in this peer's group since.
@@ -66,6 +67,7 @@ class ReplicaServer final : public Service {
   bool is_open_ = false;
   std::optional<Sponsorship> sponsorship_;
   PeerId follower_;
+  bool follower_ends_run_ = false;
   std::map<PeerId, Time> visitors_;  // and their latest questions
 };
 

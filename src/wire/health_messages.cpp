@@ -149,6 +149,7 @@ Bytes encode(const PeerHealth& health) {
   }
   write_paths(health, message);
   if (health.average_age) message.set_average_age(to_microseconds(*health.average_age));
+  message.set_samples(static_cast<float>(health.samples));
   message.set_merged_samples_per_second(static_cast<float>(health.merged_samples_per_second));
   message.set_site(plain_text(health.site, peer_name_limit));
   shorten(message);
@@ -183,6 +184,8 @@ std::optional<PeerHealth> decode_health(ByteView bytes) {
   health.paths = read_paths(message);
   health.time_use = read_time_use(message);
   if (message.has_average_age()) health.average_age = from_microseconds(message.average_age());
+  health.samples =
+      message.samples() >= 0 && std::isfinite(message.samples()) ? message.samples() : 0;
   const float merged = message.merged_samples_per_second();
   health.merged_samples_per_second = merged >= 0 && std::isfinite(merged) ? merged : 0;
   health.site = plain_text(message.site(), peer_name_limit);

@@ -18,7 +18,7 @@
 namespace moshpit {
 
 // Of the handshake and of the envelope. Peers of different versions do not talk to each other.
-inline constexpr std::uint32_t network_version = 21;
+inline constexpr std::uint32_t network_version = 22;
 
 struct Hello {
   std::uint32_t version = network_version;

@@ -68,6 +68,11 @@ std::optional<Error> problem_with_training(const RunPlan& plan) {
   if (plan.mode == TrainingMode::collective && !has_batch) {
     return impossible("A collective run needs a target batch of more than 0 samples.");
   }
+  if (plan.samples > 0 && (plan.mode == TrainingMode::collective || plan.steps == 0)) {
+    return impossible(
+        "Set a length in samples with with_samples(). In collective mode, set steps to the samples "
+        "divided by the target batch instead.");
+  }
   const bool has_outer_step = plan.outer_rate > 0 && std::isfinite(plan.outer_rate) &&
                               plan.outer_momentum >= 0 && plan.outer_momentum < 1;
   if (plan.mode == TrainingMode::outer && !has_outer_step) {

@@ -41,6 +41,10 @@ void write_tempo(const Tempo& tempo, wire::Tempo& message) {
   message.set_moments(tempo.moments);
   message.set_lacks_moments(tempo.lacks_moments);
   message.set_delays_moments(tempo.delays_moments);
+  message.set_all_end(tempo.all_end);
+  message.set_is_edited(tempo.is_edited);
+  message.set_lacks_batch(tempo.lacks_batch);
+  message.set_batch(tempo.batch);
 }
 
 // Numbers that make no sense count as no change.
@@ -72,7 +76,11 @@ std::optional<Tempo> read_tempo(const wire::Tempo& message) {
               .stride = read_stride(message),
               .moments = message.moments(),
               .lacks_moments = message.lacks_moments(),
-              .delays_moments = message.delays_moments()};
+              .delays_moments = message.delays_moments(),
+              .lacks_batch = message.lacks_batch(),
+              .all_end = message.all_end(),
+              .is_edited = message.is_edited(),
+              .batch = is_amount(message.batch()) ? message.batch() : 0};
   int next = 0;
   for (const auto cost : sent_costs) {
     const double most = cost == &Costs::bytes ? most_bytes : most_seconds;
@@ -124,6 +132,7 @@ Bytes encode(const Provenance& provenance) {
   message.set_is_mean(provenance.is_mean);
   message.set_brings_state(provenance.brings_state);
   message.set_saw_apart(provenance.saw_apart);
+  message.set_ends_run(provenance.ends_run);
   message.set_is_check(provenance.is_check);
   if (provenance.tempo) write_tempo(*provenance.tempo, *message.mutable_tempo());
   write_company(provenance, message);
@@ -155,6 +164,7 @@ std::optional<Provenance> decode_provenance(ByteView bytes) {
   provenance.is_mean = message.is_mean();
   provenance.brings_state = message.brings_state();
   provenance.saw_apart = message.saw_apart();
+  provenance.ends_run = message.ends_run();
   provenance.is_check = message.is_check();
   provenance.tempo = read_tempo(message.tempo());
   read_company(message, provenance);

@@ -13,7 +13,7 @@ Provenance full_provenance() {
   provenance.gauges = {Gauge{{1, 2}, {3, 4}}, Gauge{{5, 6}, {7, 8}}, Gauge{{9, 10}, {11, 12}}};
   provenance.optimizer_settings = "lr=0.1";
   provenance.weight = 33;
-  provenance.is_mean = provenance.brings_state = provenance.saw_apart = true;
+  provenance.is_mean = provenance.brings_state = provenance.saw_apart = provenance.ends_run = true;
   return provenance;
 }
 
@@ -24,6 +24,7 @@ TEST(ProvenanceMessage, ComesBackAsItWasSent) {
   EXPECT_EQ(received.sketch, full_provenance().sketch);
   EXPECT_EQ(received.gauges[estimates_gauge].usual.norm, 11);
   EXPECT_TRUE(received.saw_apart);
+  EXPECT_TRUE(received.ends_run);
 }
 
 TEST(ProvenanceMessage, FitsIntoANoteAndIsPrintable) {
@@ -37,7 +38,8 @@ TEST(ProvenanceMessage, FitsIntoANoteAndIsPrintable) {
 TEST(ProvenanceMessage, TheLongestOfAutoModeFitsIntoANote) {
   constexpr auto most = std::numeric_limits<std::uint64_t>::max();
   Provenance provenance = full_provenance();
-  provenance.tempo = Tempo{.costs = {}, .position = most};
+  provenance.tempo =
+      Tempo{.costs = {}, .position = most, .all_end = true, .is_edited = true, .batch = 1};
   provenance.anchors = {std::vector(AnchorNews::most_kept, most), most, most - 1};
   provenance.neighbors.assign(most_neighbors, 0x1234);
   const Bytes sent = encode(provenance);

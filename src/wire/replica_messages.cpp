@@ -50,6 +50,7 @@ Bytes encode(const ReplicaQuestion& question) {
   message.set_period(question.period);
   message.set_results_only(question.results_only);
   message.set_insists(question.insists);
+  message.set_ends_run(question.ends_run);
   return serialise(message);
 }
 
@@ -73,7 +74,8 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
                          message.samples(),
                          std::min(message.period(), longest_period),
                          message.results_only(),
-                         message.insists()};
+                         message.insists(),
+                         message.ends_run()};
 }
 
 Bytes encode(const ReplicaHead& head) {

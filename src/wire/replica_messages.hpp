@@ -43,6 +43,7 @@ struct ReplicaQuestion {
   double period = 0;          // for `head`: the members are to keep this one at least, in seconds
   bool results_only = false;  // for `fetch`: the member is to refuse instead of sending values
   bool insists = false;       // for `fetch`: the asker takes no Referral in place of a whole piece
+  bool ends_run = false;      // for `submit`: the follower wants the run to end where it is
 };
 
 enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };

@@ -149,6 +149,7 @@ Bytes encode(const PlanAnswer& answer) {
   message.set_outlier_factor(answer.plan.outlier_factor);
   message.set_more_fragments(answer.plan.fragments - 1);
   message.set_merge(static_cast<std::uint32_t>(answer.plan.merge));
+  message.set_samples(answer.plan.samples);
   message.set_clock(answer.clock);
   for (const Shape& shape : answer.shapes) to_wire(shape, *message.add_shapes());
   return serialise(message);
@@ -196,6 +197,7 @@ std::optional<PlanAnswer> decode_plan_answer(ByteView bytes) {
   if (message.has_outlier_factor()) answer.plan.outlier_factor = message.outlier_factor();
   answer.plan.fragments = message.more_fragments() + 1;
   answer.plan.merge = static_cast<MergeRule>(message.merge());
+  answer.plan.samples = message.samples();
   if (problem_with(answer.plan)) return std::nullopt;
   for (const wire::Shape& field : message.shapes()) {
     auto shape = shape_from_wire(field);

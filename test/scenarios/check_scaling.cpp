@@ -1,7 +1,8 @@
 // Trains in auto mode on 4, 16 and 64 simulated peers, or on three other numbers of at least 4. The
 // exit code is 1 unless each larger fleet reaches the final loss of the smallest one sooner; the
 // third may be level with the second.
-//   check_scaling SEED STEPS [PEERS PEERS PEERS] [--slow-links]
+//   check_scaling SEED STEPS [PEERS PEERS PEERS] [--slow-links] [--wide]
+// With --wide, the model has a chunk for each member of a group of 64, which is the default size.
 // The loss is that of the weights that four of the peers train with, not of a mean of all peers. It
 // swings by a third from second to second, so each figure is the mean of the last five seconds.
 #include <algorithm>
@@ -42,6 +43,16 @@ std::vector<double> losses_of(FleetOptions options, std::size_t peers, double ta
   return losses;
 }
 
+// A period takes as many bytes as before.
+void widen(FleetOptions& options) {
+  options.largest_group = 64;
+  options.network.bulk_weight =
+      std::max<decltype(options.network.bulk_weight)>(1, options.network.bulk_weight / 4);
+  options.model = [&options](Random data) {
+    return std::make_unique<StudentModel>(options.seed, data, 4 * 512);
+  };
+}
+
 int check(const FleetOptions& options, const std::vector<std::size_t>& fleets) {
   double target = 0;
   std::vector<double> times;
@@ -64,10 +75,12 @@ int main(int argc, char** argv) {
   std::vector<std::string> words(argv + 1, argv + argc);
   moshpit::sim::FleetOptions options;
   if (std::erase(words, "--slow-links") > 0) options.network = moshpit::sim::slow_links();
+  if (std::erase(words, "--wide") > 0) moshpit::sim::widen(options);
   std::vector<std::size_t> fleets{4, 16, 64};
   for (std::size_t i = 0; words.size() == 5 && i < 3; ++i) fleets[i] = std::stoull(words[2 + i]);
   if ((words.size() != 2 && words.size() != 5) || std::ranges::min(fleets) < 4) {
-    fmt::print(stderr, "Usage: check_scaling SEED STEPS [PEERS PEERS PEERS] [--slow-links]\n");
+    fmt::print(stderr,
+               "Usage: check_scaling SEED STEPS [PEERS PEERS PEERS] [--slow-links] [--wide]\n");
     return 2;
   }
   options.seed = std::stoull(words[0]);

@@ -23,8 +23,9 @@ logger.addHandler(_fallback)
 
 
 def show_progress() -> None:
-    """Makes INFO the default level. A script that has set up logging keeps its own."""
-    if logger.level == logging.NOTSET and not _is_configured():
+    """Makes INFO the default level, unless the script has chosen one here or at the root."""
+    if logger.level == logging.NOTSET and (logging.root.level == logging.WARNING
+                                           or not _is_configured()):
         logger.setLevel(logging.INFO)
 
 

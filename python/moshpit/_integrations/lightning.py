@@ -10,10 +10,12 @@ from torch import Tensor
 from moshpit import Error
 from moshpit._base import log
 from moshpit._base.patches import Patches
+from moshpit._data.identity import length_of
 from moshpit._data.reader import Reader
-from moshpit._integrations.length import start
+from moshpit._integrations.length import Alone, start
 from moshpit._integrations.lightning_progress import Progress
 from moshpit._integrations.loaders import adopt
+from moshpit._integrations.loggers import logged_metrics
 from moshpit.optimizer import Optimizer
 
 _TERMINATED = 128 + signal.SIGTERM
@@ -26,6 +28,7 @@ class LightningRun:
         self.optimizer: Optional[Optimizer] = None  # once training has begun
         self._options = options
         self._loss: Any = 0
+        self._has_stepped = False  # in this batch
         self._patches = Patches()
         self._readers: list[Reader] = []
 
@@ -40,9 +43,10 @@ class LightningRun:
                    **self._options}
         if "batch_size" not in options:
             options["batch_size"] = _batch_size_of(trainer) * trainer.accumulate_grad_batches
-        self.optimizer = start(module, trainer.optimizers, options,
-                               trainer.estimated_stepping_batches,
-                               0 if trainer.max_steps > 0 else trainer.world_size)
+        alone = Alone(trainer.estimated_stepping_batches, trainer.world_size,
+                      0 if trainer.max_steps > 0 else trainer.max_epochs,
+                      _epoch_size(trainer, options["batch_size"]))
+        self.optimizer, self._epochs = start(module, trainer.optimizers, options, alone)
         for config in trainer.lr_scheduler_configs:
             steps = 1 if config.interval == "step" else _steps_per_epoch(trainer)
             self.optimizer.follow(config.scheduler, every=steps * config.frequency)
@@ -66,8 +70,8 @@ class LightningRun:
         patches.set(fit.epoch_loop, "min_steps", None)
         self._readers = adopt(trainer.train_dataloader, optimizer._feed, patches, keeps_length=True)
         self._progress = Progress(trainer, optimizer.steps_done, self._readers)
-        optimizer.remember("lightning", self._progress)
-        self._progress.restore()
+        optimizer._loop.remember("lightning", self._progress)
+        self._progress.restore(int(self._epochs.done()) if self._epochs.are_shared else None)
         iter(fit._data_fetcher)  # whose first batches are drawn already
 
     def on_train_batch_start(self, _trainer: Any, _module: Any, batch: Any, _index: int) -> None:
@@ -84,16 +88,30 @@ class LightningRun:
         assert self.optimizer is not None
         self.optimizer._watch.saw_loss(self._loss)
         self._loss = 0
+        self._has_stepped = True
         self._progress.step_begins()
 
     def on_train_batch_end(self, trainer: Any, *_: Any) -> None:
         assert self.optimizer is not None
+        if self._has_stepped:
+            self._has_stepped = False
+            self._step_ended(trainer, self.optimizer)
         if self.optimizer.finished and not self._is_preempted(trainer):
             trainer.should_stop = True  # which starts a validation
+
+    def _step_ended(self, trainer: Any, optimizer: Optimizer) -> None:
+        self._epochs.step_ended()
+        if self._epochs.are_shared:
+            self._progress.follow(self._epochs.done())
+        if trainer.log_every_n_steps and trainer.global_step % trainer.log_every_n_steps == 0:
+            for logger in trainer.loggers:
+                logger.log_metrics(logged_metrics(optimizer), step=trainer.global_step - 1)
 
     def on_train_end(self, trainer: Any, _module: Any) -> None:
         assert self.optimizer is not None
         with self._patches:
+            if any(map(_has_stopped, trainer.early_stopping_callbacks)):
+                self.optimizer.end_run()
             self.optimizer.close()
         if self._is_preempted(trainer):
             raise SystemExit(_TERMINATED)
@@ -126,6 +144,21 @@ def _batch_size_of(trainer: Any) -> int:
         raise Error("invalid_argument", "The DataLoader has no batch_size: pass the samples of one "
                                         "optimizer step as attach(trainer, batch_size=...).")
     return size
+
+
+def _has_stopped(early_stopping: Any) -> bool:
+    reason = getattr(early_stopping, "stopping_reason", None)  # Lightning 2.6 has added it
+    return bool(early_stopping.stopped_epoch or (reason and reason.value))
+
+
+def _epoch_size(trainer: Any, batch_size: float) -> int:
+    """Returns 0 if it is unknown."""
+    loader, batches = trainer.train_dataloader, trainer.num_training_batches
+    size = length_of(getattr(loader, "dataset", None))
+    if size and batches == length_of(loader):
+        return size
+    per_batch = batch_size * trainer.world_size / trainer.accumulate_grad_batches
+    return 0 if math.isinf(batches) else round(batches * per_batch)
 
 
 def _steps_per_epoch(trainer: Any) -> int:

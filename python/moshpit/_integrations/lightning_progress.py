@@ -1,7 +1,8 @@
 """Progress: a Lightning Trainer's counters and best checkpoints, across a restart."""
 
+import math
 import os
-from typing import Any
+from typing import Any, Optional
 
 from moshpit._data.reader import Reader
 
@@ -28,8 +29,10 @@ class Progress:
             if state and os.access(state.get("best_model_path") or ".", os.R_OK):
                 one.load_state_dict(state)
 
-    def restore(self) -> None:
+    def restore(self, shared_epoch: Optional[int]) -> None:
         fit = self._trainer.fit_loop
+        if shared_epoch is not None:
+            self._epoch, self._skipped = shared_epoch, 0
         optimizing = fit.epoch_loop.automatic_optimization.optim_progress.optimizer
         _advance(optimizing.step, self._step - self._trainer.global_step)
         _advance(fit.epoch_progress, max(0, self._epoch - self._trainer.current_epoch))
@@ -41,6 +44,21 @@ class Progress:
         if skipped and fit.epoch_loop.batch_idx == 0:
             _advance(fit.epoch_loop.batch_progress, skipped)
             fit._data_fetcher.fetched += skipped
+
+    def follow(self, epochs: float) -> None:
+        """Counts the other machines' batches as done, so epochs and validations follow them."""
+        trainer, fit = self._trainer, self._trainer.fit_loop
+        size, per_step = trainer.num_training_batches, trainer.accumulate_grad_batches
+        _advance(fit.epoch_progress, max(0, int(epochs) - 1 - trainer.current_epoch))
+        steps = round((epochs - trainer.current_epoch) * math.ceil(size / per_step))
+        own = fit.epoch_loop.batch_idx + 1
+        due = min(steps * per_step, size)
+        if isinstance(every := trainer.val_check_batch, int) and every % per_step == 0:
+            due = min(due, math.ceil(own / every) * every)
+        if due > own:
+            _advance(fit.epoch_loop.batch_progress, due - own)
+            fit._data_fetcher.fetched += due - own
+            fit.epoch_loop.batch_progress.is_last_batch = due == size
 
     def step_begins(self) -> None:
         self._step = self._trainer.global_step + 1

@@ -1,6 +1,7 @@
 """LoopState: what a checkpoint keeps of the training loop, beside the model and its optimizer."""
 
-from typing import Any
+import functools
+from typing import Any, Callable, Optional
 
 from torch.optim import Optimizer
 
@@ -21,6 +22,8 @@ class LoopState:
         self._objects: dict[str, Any] = {}
         self._saved: dict[str, Any] = {}
         self._saved_on_device: dict[str, list[Path]] = {}
+        self._download: Optional[Callable[[], Optional[bytes]]] = None
+        self._of_other: Optional[dict[str, Any]] = None
         self._device = device_of(one for group in optimizer.param_groups for one in group["params"])
 
     def remember(self, name: str, stateful: Any) -> None:
@@ -30,6 +33,27 @@ class LoopState:
                                                 self._device, paths))
         _is_storable(name, stateful.state_dict())
         self._objects[name] = stateful
+
+    def join_late(self, download: Callable[[], Optional[bytes]]) -> None:
+        """Several ranks download at once, because a script may call remember() on one alone."""
+        self._download = functools.cache(download)
+        if self._ranks.count > 1:
+            self._download()
+
+    def fetch(self, name: str) -> None:
+        """Takes an object that no checkpoint had from another peer. One download serves all."""
+        if name in self._saved or self._download is None or self._schedule.own_steps:
+            return
+        if self._of_other is None:
+            data = self._download()
+            self._of_other = extra_state.decode(data) if data else {"objects": {}}
+        if name not in self._of_other["objects"]:
+            log.warn(f"No other peer has sent its '{name}', so it starts anew on this machine, in "
+                     "the middle of the run. Pass it to remember() on every machine.")
+            return
+        self._saved[name] = self._of_other["objects"].pop(name)
+        if name in self._of_other["on_device"]:
+            self._saved_on_device[name] = self._of_other["on_device"][name]
 
     def encode(self) -> bytes:
         """All ranks call this together."""

@@ -13,14 +13,24 @@ import torch
 from moshpit import Error
 from moshpit._base import log
 from moshpit._base.log import logger
+from moshpit._base.waiting import interruptibly
 from moshpit._data.batches import BatchWatch
 from moshpit._data.feed import FeedTerms
 from moshpit._folder.own_folder import OwnFolder
-from moshpit._moshpit import Checkpoint, Peer, StepReport, Trainer, _describe_final_model
+from moshpit._moshpit import (
+    Checkpoint,
+    Peer,
+    StepReport,
+    Trainer,
+    _describe_final_model,
+    _download_extras,
+    _offer_extras,
+)
 from moshpit._run.arrival import arrive, course_from
+from moshpit._run.length import steps_per_period
 from moshpit._run.monitor import Monitor
 from moshpit._run.saver import Saver, restore
-from moshpit._run.settings import RunSettings, steps_per_period
+from moshpit._run.settings import RunSettings
 from moshpit._step.ranks import Ranks
 from moshpit._step.relay import Relay
 from moshpit._step.stepped_model import SteppedModel
@@ -44,16 +54,18 @@ class Membership:
         self.is_starting = False  # and has nothing to save yet
         self.is_complete = False  # this peer has the model that the run ended with
         self.saved_loop = b""
-        self._settings = settings
+        self._settings, self._length = settings, settings.length
+        self._last_step = self._length.steps  # unless the run is ended early
         self._bus = model._bus
         self._saver: Optional[Saver] = None
         self._checkpoint_every = checkpoint_every
         me = weakref.proxy(self)  # the garbage collector cannot see through a Trainer
         self._relay: Any = Relay(model, ranks, lambda: me.steps_done(), lambda: me.interrupt())
+        model.edits.on_edit = lambda: me.trainer.weights_edited()
         self._folder: Optional[SharedFolder] = None
         self._own: Optional[OwnFolder] = None
         self._monitor: Optional[Monitor] = None
-        self._steps_of_whole_periods = settings.steps
+        self._steps_of_whole_periods = self._length.steps
         self._loss: Optional[float] = None
         self._digest = 0  # until another peer turns out to have it too
         self._began = time.monotonic()
@@ -77,14 +89,32 @@ class Membership:
         per_step, fleet = batch_size * peers, f", if {peers} such machine(s) train throughout"
         if plan.mode == "collective":
             per_step, fleet = max(plan.target_batch, batch_size), ""
+        samples = 0 if plan.period_time else per_step * self._length.steps
+        if plan.samples:
+            samples, fleet = plan.samples, ""
         seed, is_first = secrets.randbelow(_SEEDS), self.peer.started_the_run
         return FeedTerms(seed, torch.initial_seed() if is_first else seed, plan.seed, is_first,
-                         0 if plan.period_time else per_step * self._settings.steps, fleet)
+                         samples, fleet)
 
     def steps_done(self) -> int:
         """Returns the run's position in optimizer steps. The last period may be a short one."""
-        done = round(self.trainer.progress() * self._steps_of_whole_periods)
-        return self._settings.steps if self.is_complete else min(done, self._settings.steps)
+        if self.is_complete:
+            return self._last_step
+        progress = self.trainer.progress()
+        if self._length.samples and progress < 1:
+            return min(self._length.steps_in(self.trainer.samples()), self._length.steps)
+        return min(round(progress * self._steps_of_whole_periods), self._length.steps)
+
+    def _position(self) -> Optional[int]:
+        """For a checkpoint. Steps that stand for samples are not those of the plan."""
+        return None if self._length.samples else self.steps_done()
+
+    def download_loop(self, timeout: float) -> Optional[bytes]:
+        """Returns another peer's LoopState, or None if no peer sends one."""
+        assert self._monitor is not None
+        self._monitor.look_up_members()
+        donors = self._monitor.training_peers()
+        return interruptibly(lambda: _download_extras(self.peer, donors, timeout))
 
     def step(self, samples: float, watch: BatchWatch, compares_batches: bool) -> None:
         assert self._monitor is not None
@@ -105,14 +135,25 @@ class Membership:
             self.peer.publish_data_digest(digest)
         self._warn_of_same_batches()
         if self._saver and not self.peer.has_left():
-            self._saver.keep(self.trainer, self.steps_done())
+            self._saver.keep(self.trainer, self._position())
+        if self._monitor.extras_are_wanted:
+            self._monitor.extras_are_wanted = False
+            _offer_extras(self.peer, self._relay.loop_state())
+
+    def end_run(self) -> None:
+        if not self.trainer.finished():
+            self._last_step = self.steps_done()
+            self.trainer.end_run()
 
     def finish_if_due(self) -> None:
         """Makes the run's last averaging steps, after which all peers hold the same model."""
         assert self._monitor is not None
-        if self.steps_done() < self._settings.steps and not self.trainer.finished():
+        steps = self._length.steps
+        if self.steps_done() < steps and not self.trainer.finished():
             return
         self._monitor.is_finishing, self._monitor.waits_since = True, time.monotonic()
+        if self._length.samples and not self.trainer.finished():
+            self.trainer.end_run()
         while not self.trainer.finished():
             self._note(self.trainer.end_period())
         self._monitor.look_up_members()
@@ -120,14 +161,31 @@ class Membership:
         origin = self._finish()
         self._monitor.stop()
         self.is_complete = True
-        logger.info("The run is complete after %d steps. %s", self._settings.steps, origin)
+        if self.peer.plan.mode == "auto" and not self._length.samples:
+            self._last_step = min(self.trainer._position(), steps)
+        self._tell_of_end(origin)
         self._save_last()
         if self._own:
             self._own.close()
 
+    def _tell_of_end(self, origin: str) -> None:
+        length = self._length
+        if not self.trainer.local_steps():
+            logger.warning("Nothing was trained, because the run is already complete. The model "
+                           "has its final weights. To train on, pass more than %s. To begin again, "
+                           "use another folder or invite.", length.argument())
+        amount = (f"{self.trainer.samples():.0f} samples" if length.samples else
+                  f"{self._last_step} steps")
+        logger.info("The run is complete after %s%s. %s", amount,
+                    ", because a script has ended it" if self._last_step < length.steps else "",
+                    origin)
+        if (throughput := self.trainer._throughput()[1]) > 1:
+            logger.info("Throughput: %.1f times the fastest machine's samples a second.",
+                        throughput)
+
     def _save_last(self) -> None:
         if self._saver:
-            self._saver.save_last(self.trainer, self.steps_done(), self.is_complete)
+            self._saver.save_last(self.trainer, self._position(), self.is_complete)
 
     def _serve_late_peers(self) -> None:
         """A peer on a slow link gets the final model after the others, and only while they stay."""
@@ -154,7 +212,7 @@ class Membership:
                 if self.peer.plan.mode != "auto":  # where a step can be a whole download
                     self.trainer.wait_for_step()
                 logger.info("Leaving the run at step %d of %d.", self.steps_done(),
-                            self._settings.steps)
+                            self._length.steps)
             elif is_unfinished and self._saver:
                 logger.warning("Leaving the run without a checkpoint, because %s. The folder keeps "
                                "its last one.", no_save_because)
@@ -180,6 +238,8 @@ class Membership:
         own = self.trainer.time_use()
         return {
             "step": self.steps_done(),
+            "samples": self.trainer.samples(),
+            "throughput": self.trainer._throughput()[0],
             "peers": self._monitor.peers(),
             "loss": sum(losses) / len(losses) if losses else math.nan,
             "bytes_sent": snapshot.bytes_sent,
@@ -197,7 +257,7 @@ class Membership:
         plan = self.peer.plan
         self._settings.check(plan)
         period = steps_per_period(plan)
-        self._steps_of_whole_periods = math.ceil(self._settings.steps / period) * period
+        self._steps_of_whole_periods = math.ceil(self._length.steps / period) * period
         if self.peer.started_the_run and not self._settings.invite:
             how = ("other machines join through the folder. To watch: moshpit status "
                    if self._folder else "to join or watch this run, set MOSHPIT_INVITE=")
@@ -214,7 +274,7 @@ class Membership:
         self._monitor.look_up_members()
         if self.trainer.has_state():
             logger.info("Training from step %d of %d in %s mode, as peer %s.", self.steps_done(),
-                        self._settings.steps, plan.mode, self.peer.id[:8])
+                        self._length.steps, plan.mode, self.peer.id[:8])
         self._began = time.monotonic()
 
     def _new_saver(self) -> Optional[Saver]:
@@ -244,8 +304,8 @@ class Membership:
         if settings.folder:
             self._folder = SharedFolder(settings.folder)
             self.peer, checkpoint = self._folder._enter(
-                lambda last: course_from(last, settings, self._relay), settings.steps,
-                dict(settings.peer_options))
+                lambda last: course_from(last, settings, self._relay),
+                self._length.planned_steps, dict(settings.peer_options))
             return checkpoint
         if settings.checkpoints:
             self._own = OwnFolder(settings.checkpoints)

@@ -7,7 +7,7 @@ import weakref
 from typing import Optional
 
 from moshpit._base.log import logger
-from moshpit._moshpit import DownloadProgress, MemberStatus, Peer, StepReport
+from moshpit._moshpit import DownloadProgress, MemberStatus, Peer, StepReport, _extras_are_wanted
 
 _TICK = 0.5  # seconds
 _LOOKUP_PER_PEER = 0.25  # seconds between two lookups of the members, for each of them
@@ -23,6 +23,7 @@ class Monitor:
         self.waits_since: Optional[float] = time.monotonic()  # set while inside the Trainer
         self.is_starting = True
         self.is_finishing = False
+        self.extras_are_wanted = False  # by a late peer
         self._peer = weakref.ref(peer)  # a script that drops its optimizer leaves the run
         self._id = peer.id
         self._min_peers = peer.plan.min_peers
@@ -48,6 +49,10 @@ class Monitor:
         with self._lock:
             return [one.loss for one in self._others.values()
                     if one and one.loss != 0 and math.isfinite(one.loss)]
+
+    def training_peers(self) -> list[str]:
+        with self._lock:
+            return [peer for peer, one in self._others.items() if one and one.local_steps > 0]
 
     def time_uses(self) -> list[dict[str, float]]:
         with self._lock:
@@ -116,7 +121,11 @@ class Monitor:
 
     def _watch(self) -> None:
         while not self._stopped.wait(_TICK) and self._tick():
-            pass
+            self._look_for_late_peers()
+
+    def _look_for_late_peers(self) -> None:
+        if peer := self._peer():
+            self.extras_are_wanted = _extras_are_wanted(peer)
 
     def _tick(self) -> bool:
         peer = self._peer()

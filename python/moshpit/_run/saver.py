@@ -23,7 +23,7 @@ class Saver:
         self._began = time.monotonic()
         self._writing: Optional[Future[None]] = None
 
-    def keep(self, trainer: Trainer, steps_done: int) -> None:
+    def keep(self, trainer: Trainer, steps_done: Optional[int]) -> None:
         """Call this after each step. A failed save is a warning."""
         if self._writing and self._writing.done():
             self.wait()
@@ -48,7 +48,7 @@ class Saver:
         if failure and getattr(failure, "code", "") != "cancelled":
             log.warn(f"Cannot save a checkpoint in {self._folder}: {failure}")
 
-    def save_last(self, trainer: Trainer, steps_done: int, is_final: bool) -> None:
+    def save_last(self, trainer: Trainer, steps_done: Optional[int], is_final: bool) -> None:
         if self._writing and self._model.parameters.size >= _WORTH_SUPERSEDING:
             self._supersede()
         self.wait()
@@ -62,13 +62,13 @@ class Saver:
                               "still has its weights: catch this error, and save its state_dict() "
                               "elsewhere.") from error
 
-    def _take(self, trainer: Trainer, steps_done: int, copies: bool) -> Taken:
+    def _take(self, trainer: Trainer, steps_done: Optional[int], copies: bool) -> Taken:
         text = self._model.loop_state()
         sections = {"loop": np.frombuffer(text + b" " * (-len(text) % 4), np.float32)}
         if (moments := self._model.unshared_moments().array).size:
             self._model.copy_unshared_moments(to_optimizer=False)
             sections["optimizer"] = moments
-        notes = [("position", str(steps_done))]
+        notes = [("position", str(steps_done))] if steps_done is not None else []
         step, save, self._supersede = _take_checkpoint(trainer, copies, notes, sections)
         self._sections = sections  # without a copy, save() reads them
         if copies:

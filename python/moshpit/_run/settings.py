@@ -6,17 +6,15 @@ from typing import Any, Optional, Union
 
 from moshpit import Error
 from moshpit._base import log
-from moshpit._base.arguments import whole_number
 from moshpit._moshpit import (
     PeerOptions,
     RunPlan,
     _find_invite,
     _for_slow_links,
     _invite_in,
-    _optimizer_steps_at,
     plan_for,
-    steps_for,
 )
+from moshpit._run.length import Length, length_in_words
 
 RunArgument = Union[str, "os.PathLike[str]", None]
 
@@ -31,12 +29,12 @@ _AVERAGING = ("rounds", "period", "period_time", "fragments", "merge", "codec", 
 
 
 class RunSettings:
-    def __init__(self, run: RunArgument, steps: object, keywords: dict[str, Any],
+    def __init__(self, run: RunArgument, length: Length, keywords: dict[str, Any],
                  checkpoints: RunArgument = None, page: Union[int, str, None] = None) -> None:
         if isinstance(page, bool) or not isinstance(page, (int, str, type(None))):
             raise Error("invalid_argument", f"`page` must be a port or 'HOST:PORT', not {page!r}.")
         self.page = None if page == "" else page
-        self.steps = whole_number("steps", steps)
+        self.length = length
         self.invite, self.folder = _invite_or_folder(run)
         self.checkpoints = os.fspath(checkpoints) if checkpoints else None
         if self.folder and self.checkpoints:
@@ -63,9 +61,7 @@ class RunSettings:
             preset = _for_slow_links(RunPlan(**{"changes": model.parameters.size, **self._fields}))
             for name in ("fragments", "codec", "outer_momentum"):
                 fields.setdefault(name, getattr(preset, name))
-        plan = plan_for(model, mode, **fields)
-        plan.steps = steps_for(plan, self.steps)
-        return plan
+        return self.length.applied_to(plan_for(model, mode, **fields))
 
     def plan_after(self, saved: RunPlan, model: Any) -> RunPlan:
         """A script that says nothing about averaging goes on as the checkpoint's run did."""
@@ -78,26 +74,24 @@ class RunSettings:
             kept["overlap"] = saved.overlap
         if "outer_rate" in self._fields:
             del kept["outer_lr"]
-        plan = plan_for(model, saved.mode, **{**kept, **self._fields})
-        plan.steps = steps_for(plan, self.steps)
-        return plan
+        return self.length.applied_to(plan_for(model, saved.mode, **{**kept, **self._fields}))
 
     def check(self, plan: RunPlan) -> None:
         """Compares the arguments with the plan of the run, which its first peer has chosen."""
         if plan.mode != self._fields.get("mode", plan.mode):
             raise Error("incompatible", f"The run has mode='{plan.mode}', but this script has "
                                         f"mode='{self._given.mode}': {self._how_to_agree()}")
-        if plan.steps != steps_for(plan, self.steps):
-            raise Error("incompatible", f"The run has {_length_of(plan)}, but this script has "
-                                        f"steps={self.steps}: {self._how_to_agree()}")
+        if not self.length.is_that_of(plan):
+            raise Error("incompatible", f"The run has {length_in_words(plan)}, but this script has "
+                                        f"{self.length.argument()}: {self._how_to_agree()}")
         if differing := [key for key in self._fields
                          if getattr(plan, key) != getattr(self._given, key)]:
             theirs = ", ".join(f"{key}={getattr(plan, key)!r}" for key in differing)
             log.warn(f"The run keeps its own {theirs}, which this script sets differently: "
                      f"{self._how_to_agree()}")
-        if plan.period_time and plan.mode != "collective":
+        if plan.period_time and plan.mode != "collective" and not plan.samples:
             log.logger.warning("With period_time, steps=%d counts periods of %g s, and so does "
-                               "the scheduler.", self.steps, plan.period_time)
+                               "the scheduler.", self.length.steps, plan.period_time)
 
     def _how_to_agree(self) -> str:
         new_run = "use a new folder" if self.folder else "leave out the invite"
@@ -112,19 +106,8 @@ def copy_of(plan: RunPlan, **changes: Any) -> RunPlan:
     return copy
 
 
-def steps_per_period(plan: RunPlan) -> int:
-    return 1 if plan.mode == "collective" or plan.period_time else plan.period
-
-
 def _is_field(kind: type, name: str) -> bool:
     return isinstance(getattr(kind, name, None), property)
-
-
-def _length_of(plan: RunPlan) -> str:
-    if plan.steps == 0:
-        return "no end"
-    steps = _optimizer_steps_at(plan, plan.steps - 1)
-    return f"{'up to ' if steps_per_period(plan) > 1 else ''}{steps} steps"
 
 
 def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:

@@ -21,6 +21,7 @@ from moshpit._state.bus import Bus
 from moshpit._state.devices import device_of, to_devices
 from moshpit._state.host_copies import HostCopies
 from moshpit._state.layout import ATTACHMENT, BUFFER, CHANGED, EXTRA, NON_PERSISTENT, ROOM, Entry
+from moshpit._state.masks import is_mean_of_masks, nearest_mask
 from moshpit._state.tensors import (
     Buffer,
     Vector,
@@ -45,6 +46,7 @@ class PositionalBuffers:
     """For a plan without a layout: all finite float buffers are averaged, in the module's order."""
 
     def __init__(self, module: Module, bus: Bus) -> None:
+        self.keeps_masks = False
         self._module = module
         self.copies = HostCopies(bus)
         unique: dict[Tensor, Entry] = {}
@@ -111,6 +113,8 @@ class NamedBuffers:
     def __init__(self, module: Module, also_averaged: Iterable[str], entries: list[Entry],
                  int8: bool, bus: Bus) -> None:
         self.copies = HostCopies(bus)
+        # Peers prune at different times, and a mean between those would undo or repeat a pruning.
+        self.keeps_masks = False
         self._module = module
         self._also_averaged = also_averaged
         self._int8 = int8
@@ -160,7 +164,7 @@ class NamedBuffers:
         for name, tensor in self.copies.of(tensors).items():
             if name in self._changed:
                 if part == "statistics":
-                    _store_mean(tensor, self.statistics.views[name])
+                    _store_mean(tensor, self._mean_for(name, tensor))
                     written.append(name)
             elif (name in self._index or part == "attachments") and self._differs(name, tensor):
                 assign(tensor, as_real(self._exact[name]))
@@ -172,6 +176,12 @@ class NamedBuffers:
             for name, owner in _extra_owners(self._module).items():
                 device = device_of(list(owner.parameters()) or self._module.parameters())
                 owner.set_extra_state(to_devices(states[name], owner.get_extra_state, device))
+
+    def _mean_for(self, name: str, own: Tensor) -> Tensor:
+        mean = self.statistics.views[name]
+        if not is_mean_of_masks(mean, own):
+            return mean
+        return own.clone() if self.keeps_masks else nearest_mask(mean)
 
     def _fetch_statistics(self) -> None:
         for name, tensor in self.copies.of(self._tensors()).items():

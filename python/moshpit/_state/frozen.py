@@ -5,14 +5,16 @@ import functools
 import hashlib
 import warnings
 from collections.abc import Iterable
+from typing import Any
 
 import torch
 from torch import Tensor
+from torch.nn import Module
 
 from moshpit import Error, TrainingWarning
 from moshpit._state.bus import Bus
 from moshpit._state.shards import local_part
-from moshpit._state.tensors import as_real, bytes_of, inner_tensors, is_plain
+from moshpit._state.tensors import as_real, bytes_of, inner_tensors, is_plain, modules_of
 
 _SAMPLES = 1000  # values of each tensor; reading a whole pretrained model would take too long
 
@@ -64,6 +66,20 @@ def sample_of(tensor: Tensor) -> Tensor:
                 return sample.cpu()
     parts = inner_tensors("", tensor).values()
     return sample_of(torch.cat([sample_of(one).float() for one in parts]))
+
+
+def offloaded_samples(module: Module, names: set[str]) -> dict[str, Tensor]:
+    """Reads weights on the meta device from where the hooks of Accelerate keep them."""
+    samples = {}
+    for prefix, owner in modules_of(module) if names else ():
+        hook = getattr(owner, "_hf_hook", None)
+        for one in getattr(hook, "hooks", [hook]):
+            weights: Any = getattr(one, "weights_map", None)
+            for name in names if weights is not None else ():
+                if name.startswith(prefix) and name not in samples:
+                    with contextlib.suppress(KeyError):
+                        samples[name] = sample_of(weights[name.removeprefix(prefix)])
+    return samples
 
 
 def _sample_on_device(tensor: Tensor) -> Tensor:

@@ -26,6 +26,8 @@ TIED = "tied"  # another name of a parameter, whose first name takes the place o
 FROZEN = "frozen"  # the first frozen parameter; the shape is the number of all
 AVERAGED = "averaged"  # a buffer of a run without a layout
 
+OUTSIDE_THE_MODULE = "_optimizer."  # and a number: the name of a parameter that only it has
+
 
 class Entry(NamedTuple):
     """One line. The dtype of a buffer is the one in which it is attached."""

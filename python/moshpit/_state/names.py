@@ -9,16 +9,16 @@ from torch import Tensor
 from torch.nn import Module
 
 from moshpit._state.layout import ATTACHMENT, BUFFER, DTYPE, FROZEN, PARAMETER, TIED, Entry
-from moshpit._state.tensors import buffers_of, dtype_name, modules_of, parameters_of
+from moshpit._state.tensors import buffers_of, dtype_name, modules_of
 
 _STORED_AS = {"real": "float32", "complex": "complex64"}
 
 
-def survey_names(module: Module, entries: list[Entry], aliases: dict[str, str]) -> list[Entry]:
+def survey_names(module: Module, parameters: dict[str, Tensor], entries: list[Entry],
+                 aliases: dict[str, str]) -> list[Entry]:
     """Returns the dtypes, the other names of tied parameters, and the number of frozen ones."""
     stored = {entry.name: _STORED_AS.get(entry.dtype, entry.dtype)
               for entry in entries if entry.kind in (PARAMETER, BUFFER, ATTACHMENT)}
-    parameters = parameters_of(module)
     buffers = {name: buffer.tensor for name, buffer in buffers_of(module).items()}
     lines = _dtypes(stored, parameters | buffers)
     first_names = {tensor: name for name, tensor in parameters.items() if name in stored}

@@ -35,7 +35,7 @@ def placement_of(tensor: Tensor) -> _Placement:
 class WrappedOptimizer:
     """`inner` is the optimizer itself, also if Accelerate or Lightning has wrapped it."""
 
-    def __init__(self, given: Optimizer, trained: dict[str, Tensor]) -> None:
+    def __init__(self, given: Optimizer, trained: dict[str, Tensor], gets_closure: bool) -> None:
         inner: Any = given
         while any(is_a(inner, name) for name in ("AcceleratedOptimizer", "LightningOptimizer")):
             inner = inner.optimizer
@@ -51,7 +51,8 @@ class WrappedOptimizer:
         self._seen = {name: (one, placement_of(one)) for name, one in trained.items()}
         for member in members_of(inner):
             closure = inspect.signature(type(member).step).parameters.get("closure")
-            if closure is not None and closure.default is closure.empty:
+            can_get_it = gets_closure and member is inner and not is_a(member, "LBFGS")
+            if closure is not None and closure.default is closure.empty and not can_get_it:
                 raise Error("invalid_argument", f"{name_of(member)} evaluates the loss several "
                                                 "times per step, which peers cannot do together: "
                                                 "use an optimizer such as SGD, Adam or AdamW.")
@@ -60,9 +61,9 @@ class WrappedOptimizer:
     def parameters(self) -> list[Tensor]:
         return [parameter for group in self.inner.param_groups for parameter in group["params"]]
 
-    def step(self, trained: dict[str, Tensor]) -> None:
+    def step(self, trained: dict[str, Tensor], closure: Optional[Callable[[], Any]]) -> None:
         try:
-            (self._own_step or self._given.step)()
+            (self._own_step or self._given.step)(*filter(None, [closure]))
         except RuntimeError as error:
             sparse = [name for name, parameter in trained.items()
                       if parameter.grad is not None and parameter.grad.is_sparse]

@@ -59,7 +59,8 @@ class Selection:
         ours = [one for one in entries if one.kind != kept]
         ours += survey_buffers(module, self._parameters.also_averaged)
         if not text:
-            return Order(ours + survey_names(module, ours, left_out), local)
+            names = survey_names(module, self._parameters.all(), ours, left_out)
+            return Order(ours + names, local)
         of_run = layout.parse(text)
         layout.check_same_tensors(ours, of_run)
         return Order(of_run, local)

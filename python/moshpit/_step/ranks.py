@@ -25,12 +25,16 @@ _TIMEOUT = datetime.timedelta(days=20)
 _FAILURE_TIMEOUT = datetime.timedelta(seconds=10)
 
 
+def count_of_ranks() -> int:
+    return dist.get_world_size() if dist.is_available() and dist.is_initialized() else 1
+
+
 class Ranks:
     """Without torch.distributed there is one rank, and nothing is sent."""
 
     def __init__(self) -> None:
         self.is_distributed: bool = dist.is_available() and dist.is_initialized()
-        self.count: int = dist.get_world_size() if self.is_distributed else 1
+        self.count: int = count_of_ranks()
         self.index: int = dist.get_rank() if self.is_distributed else 0
         self._group: Any = None
         if self.count > 1:

@@ -17,11 +17,13 @@ from moshpit._state import device_packer
 from moshpit._state.device_pass import Weights
 from moshpit._state.frozen import sample_of
 from moshpit._state.layout import Entry
-from moshpit._state.optimizer_list import members_of
+from moshpit._state.optimizer_list import members_of, stepped_by
 from moshpit._state.optimizer_state import is_a
 from moshpit._state.shards import gathered, is_sharded
 from moshpit._state.tensors import Vector, locations_of, release_pages
 from moshpit._step.clipping import Gradients
+from moshpit._step.closure import Closure
+from moshpit._step.edits import EditWatch
 from moshpit._step.ranks import Ranks
 from moshpit._step.schedule import Schedule
 from moshpit._step.turns import Turns
@@ -38,6 +40,8 @@ class SteppedOptions(NamedTuple):
 
 
 class SteppedModel(TorchModel):
+    _gets_closure = True
+
     def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions) -> None:
         super().__init__(module, optimizer, options.average_moments,
                          also_average=options.also_average)
@@ -53,6 +57,8 @@ class SteppedModel(TorchModel):
         self._trained: dict[str, Tensor] = {}
         self._checked: Optional[Gradients] = None  # for the step that follows the check
         self.turns = Turns(optimizer, self._weight_copies, self._max_grad_norm)
+        self.closure = Closure(optimizer, self._max_grad_norm)
+        self.edits = EditWatch(self._bus)
         self.devices = {one.device for one in self._wrapped.parameters()}
 
     def tell_of_local_state(self) -> None:
@@ -60,6 +66,12 @@ class SteppedModel(TorchModel):
             logger.info("The optimizer state stays on this machine%s, because %s.",
                         "" if self._selection.moments else " and starts anew after a restart",
                         self._wrapped.why_local)
+
+    def watched(self) -> list[Tensor]:
+        """For edits: those that change only within step(). Only rank 0 has a Trainer to tell."""
+        members = stepped_by(self._wrapped.inner) if self._copier.holds_values else []
+        return [one for member in members for group in member.param_groups
+                for one in group["params"] if one.requires_grad]
 
     def own_gradients(self) -> Gradients:
         self._trained = self._trained or self._parameters()
@@ -75,6 +87,10 @@ class SteppedModel(TorchModel):
         self._checked = None if self._mode == "collective" else gradients
         return self._defer(gradients, samples, self._trained)
 
+    def _settle_batches(self) -> bytes:
+        self.edits.report()
+        return super()._settle_batches()
+
     def _range_to_copy(self, part: str, asked: range) -> range:
         return asked  # only the Trainer asks
 
@@ -86,7 +102,7 @@ class SteppedModel(TorchModel):
         if self._max_grad_norm is not None:
             (checked or self.own_gradients()).clip(self._max_grad_norm)
         with self.warm_up.step_after(earlier_steps):
-            self._step_optimizer(self._trained)
+            self._step_optimizer(self._trained, self.closure.for_optimizer())
 
     def moments(self) -> list[Entry]:
         """Returns the optimizer state in the order of a checkpoint's section "optimizer"."""
@@ -173,7 +189,7 @@ class RankedModel(SteppedModel):
         self._copier.holds_values, self._copier.share = ranks.index == 0, ranks.share
         self._parts.moves_state = False
         self.is_whole = not any(map(is_sharded, module.parameters()))
-        frozen = self._named.frozen()
+        frozen = self._named.frozen_values()
         if any(is_sharded(frozen[name]) for name in self._named.also_averaged):
             raise Error("invalid_argument", "also_average names parameters that FSDP2 has sharded: "
                                             "leave them out of fully_shard() with ignored_params.")
