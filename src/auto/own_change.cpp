@@ -43,7 +43,7 @@ void OwnChange::step_ended(Values anchor, Packed taken, Merge merge, const Packe
 }
 
 void OwnChange::anchor_jumped(Values anchor) {
-  has_jumped_ = true;
+  has_jumped_ = has_jumped_ || anchor != anchor_;  // a replay may leave a fragment as it was
   move_anchor(std::move(anchor));
 }
 
