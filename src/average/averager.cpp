@@ -336,6 +336,10 @@ Search Averager::search_for(RoundTime time) {
   search.patience = patience_left(time.round);
   search.longest = patience_.for_latecomers();
   search.grace = grace_in(time.round);
+  // Another group may be later than the grace, but not yet late enough to report it (LateRounds).
+  if (keeps_groups_ && time.round > 0)
+    search.grace =
+        std::max(search.grace, patience_.until_lateness_is_heard(network_.usual_round_trip()));
   search.courtesy = patience_.courtesy(network_.usual_round_trip());
   search.round_trip = network_.usual_round_trip();
   search.apart = those_apart();
