@@ -53,11 +53,13 @@ class TallyModel final : public FleetModel {
 class SitesTest : public ::testing::Test {
  protected:
   // By default, a site's link carries a packed vector in about one local step.
-  void start(const std::vector<std::uint32_t>& of_peers, double link = 4e6) {
+  void start(const std::vector<std::uint32_t>& of_peers, double link = 4e6,
+             std::uint64_t seed = 1) {
     sites = of_peers;
     FleetOptions options{.speeds = std::vector(sites.size(), 1.0), .steps = 2000, .sites = sites};
     options.network = {.latency_min = 100us, .latency_max = 300us, .bulk_weight = 50};
     options.gateway = {.bytes_per_second_up = link, .bytes_per_second_down = link};
+    options.seed = seed;
     options.gateway.delay = 10ms;
     options.gateway.queue = 50ms;
     options.model = [machine = std::size_t{0}](Random random) mutable {
@@ -181,8 +183,13 @@ TEST_F(SitesTest, NewcomersToALonePeerDownloadTheModelOnce) {
   EXPECT_EQ(fp32_values, 0U) << "beside the downloads";
 }
 
-TEST_F(SitesTest, NewcomersToARunningGroupPassTheModelOn) {
-  start({0, 1, 2, 3, 4, 5, 6, 7, 8, 9});
+// The downloads fill the members' links. With some seeds, a group's announcement then comes again
+// during the next search. With others, the newcomers' answers would use up a search's time.
+class CrowdTest : public SitesTest, public ::testing::WithParamInterface<std::uint64_t> {};
+INSTANTIATE_TEST_SUITE_P(Seeds, CrowdTest, ::testing::Values(1, 3, 4, 15));
+
+TEST_P(CrowdTest, NewcomersToARunningGroupPassTheModelOn) {
+  start({0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, 4e6, GetParam());
   for (std::size_t peer = 2; peer < 10; ++peer) fleet->world().host(peer).crash();
   fleet->run_for(25s);
   std::size_t from_members = 0;
@@ -200,7 +207,6 @@ TEST_F(SitesTest, NewcomersToARunningGroupPassTheModelOn) {
   EXPECT_GE(from_members, TallyModel::size);
   EXPECT_LT(from_members, 4 * TallyModel::size);
   EXPECT_EQ(lost, 0U);
-  fleet->run_for(20s);  // some may have been followers first
   EXPECT_EQ(group, 10U);
 }
 

@@ -56,11 +56,16 @@ class KeptGroup {
   // Whether another member has begun this step, or a later one.
   bool member_has_begun(std::uint64_t step) const;
 
+  // So many linked peers are catching up. They speak when they are ready.
+  void ignore(std::size_t downloading) { downloading_ = downloading; }
+
   Messages take_messages() { return std::exchange(messages_, {}); }
 
  private:
   // As after a partition. The others may be on a grid, and skip steps if this group runs ahead.
-  bool is_outnumbered() const { return group_ && linked_.size() > 2 * group_->size(); }
+  bool is_outnumbered() const {
+    return group_ && linked_.size() > 2 * group_->size() + downloading_;
+  }
   enum class Phase : std::uint8_t { waiting, searching, settled };
   struct Speaker {
     std::map<RoundTime, Renewal> said;
@@ -89,6 +94,7 @@ class KeptGroup {
   RenewalTerms own_;
   bool has_given_terms_ = false;
   std::vector<PeerId> linked_;
+  std::size_t downloading_ = 0;
   RoundId previous_round_;  // before that of group_
   std::optional<Group> renewed_;
 

@@ -69,6 +69,7 @@ Task<std::optional<Group>> Matchmaking::find_group(Search search) {
 void Matchmaking::begin(const Search& search, Scope& scope) {
   MOSHPIT_ASSERT(!scope_);
   scope_ = &scope;
+  if (maker_ && maker_->assembled()) joined_before_ = maker_->assembled()->group.id;
   Search own = search;
   if (own.awaits_busy) own.longest = std::max(own.longest, longest_wait_for_busy);
   maker_.emplace(network_.self(), run_, std::move(own), now(), network_.loop().random().fork());
@@ -386,6 +387,7 @@ MatchAnswer Matchmaking::answer_for_another_key(const Contact& from,
 void Matchmaking::hear(const PeerId& from, const Assembled& assembled) {
   if (!is_sound(assembled, run_, from, network_.id())) return;
   hear_clock(from, assembled.group.time.step);
+  if (assembled.group.id == joined_before_) return;
   if (maker_ && maker_->joins(from, assembled)) return changed_.set();
   for (const Contact& member : assembled.group.members) {
     tell(member.id, Declined{assembled.group.id});

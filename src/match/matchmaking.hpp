@@ -145,7 +145,9 @@ class Matchmaking final : public Service {
   Network& network_;
   RunId run_;
   std::optional<Matchmaker> maker_;  // of the last search, for which it still answers
-  Scope* scope_ = nullptr;           // of the search under way
+  // A leader may announce a group twice, and its round may still run during the next search.
+  std::optional<RoundId> joined_before_;
+  Scope* scope_ = nullptr;  // of the search under way
   KeptGroup kept_{run_};
   EarlyQuestions early_;
   LateRounds late_;

@@ -101,7 +101,7 @@ void AttendanceDriver::leave_rounds() {
 }
 
 Reunion::Step AttendanceDriver::step_begins(const StepRequest& request, Admission& admission) {
-  if (server_.has_visitors()) averager_.expect_queue();
+  averager_.note_downloads(server_.visitors());
   Reunion::Step step = reunion_.step_begins(request);
   if (request.submission->change.empty()) return step;
   const std::vector<PeerId> neighbors = sites_.proximity().neighbors();

@@ -96,7 +96,11 @@ Task<> Replayer::fetch_whole(PeerId donor, ReplicaQuestion question) {
 void Replayer::go_on() {
   news_.set();
   const Time now = network_.loop().now();
-  for (const auto& [donor, question] : replay_.questions(network_.usual_round_trip(), now)) {
+  // The usual round trip includes this replay's own queue, and would make it ever longer.
+  Duration round_trip{0};
+  for (const PeerId& member : polled_)
+    round_trip = std::max(round_trip, network_.shortest_round_trip(member));
+  for (const auto& [donor, question] : replay_.questions(round_trip, now)) {
     tasks_.spawn(question.step ? fetch_results(donor, question) : fetch_whole(donor, question));
   }
 }
