@@ -4,6 +4,7 @@
 import time
 import unittest
 import warnings
+from unittest import mock
 
 import lightning
 import moshpit
@@ -166,6 +167,15 @@ class Lightning(OptimizerRuns):
         for result in results:
             self.assertEqual((len(result["validated"]), result["epoch"]), (3, 3))
             self.assertIn("moshpit/throughput", result["logged"])
+
+    def test_the_last_epoch_lasts_until_the_run_ends(self):
+        def too_high(epochs):
+            done = 3 * epochs._optimizer.progress
+            return min(done + 0.3, 2.999) if 2.2 < done < 3 else done
+
+        with mock.patch("moshpit._integrations.length.Epochs.done", too_high):
+            result = fit(self.folder(), 1, {"share_epochs": True})
+        self.assertEqual((len(result["validated"]), result["epoch"]), (3, 3))
 
     def test_early_stopping_ends_the_run(self):
         folder = self.folder()

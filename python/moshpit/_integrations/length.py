@@ -31,6 +31,10 @@ class Epochs:
     def done(self) -> float:
         return self._alone.epochs * self._optimizer.progress
 
+    def unfinished_last(self) -> Optional[int]:
+        """The last epoch's index, while the run goes on."""
+        return None if self._optimizer.finished else math.ceil(self._alone.epochs) - 1
+
     def step_ended(self) -> None:
         """Warns once, if the machines make more passes than the script says."""
         optimizer, alone = self._optimizer, self._alone

@@ -102,7 +102,7 @@ class LightningRun:
     def _step_ended(self, trainer: Any, optimizer: Optimizer) -> None:
         self._epochs.step_ended()
         if self._epochs.are_shared:
-            self._progress.follow(self._epochs.done())
+            self._progress.follow(self._epochs.done(), self._epochs.unfinished_last())
         if trainer.log_every_n_steps and trainer.global_step % trainer.log_every_n_steps == 0:
             for logger in trainer.loggers:
                 logger.log_metrics(logged_metrics(optimizer), step=trainer.global_step - 1)

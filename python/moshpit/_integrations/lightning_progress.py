@@ -45,8 +45,11 @@ class Progress:
             _advance(fit.epoch_loop.batch_progress, skipped)
             fit._data_fetcher.fetched += skipped
 
-    def follow(self, epochs: float) -> None:
-        """Counts the other machines' batches as done, so epochs and validations follow them."""
+    def follow(self, epochs: float, last_epoch: Optional[int]) -> None:
+        """Counts the other machines' batches as done, so epochs and validations follow them.
+
+        That count is an estimate. `last_epoch` is kept from ending, or another one would begin.
+        """
         trainer, fit = self._trainer, self._trainer.fit_loop
         size, per_step = trainer.num_training_batches, trainer.accumulate_grad_batches
         _advance(fit.epoch_progress, max(0, int(epochs) - 1 - trainer.current_epoch))
@@ -55,10 +58,13 @@ class Progress:
         due = min(steps * per_step, size)
         if isinstance(every := trainer.val_check_batch, int) and every % per_step == 0:
             due = min(due, math.ceil(own / every) * every)
-        if due > own:
+        due = max(due, own)
+        if due == size and trainer.current_epoch == last_epoch:
+            due = (size - 1) // per_step * per_step
+        if due != own:
             _advance(fit.epoch_loop.batch_progress, due - own)
             fit._data_fetcher.fetched += due - own
-            fit.epoch_loop.batch_progress.is_last_batch = due == size
+            fit.epoch_loop.batch_progress.is_last_batch = fit._data_fetcher.done = due == size
 
     def step_begins(self) -> None:
         self._step = self._trainer.global_step + 1
