@@ -10,11 +10,13 @@ import os
 import random
 import unittest
 import warnings
+from unittest import mock
 
 import moshpit
 import torch
 from custom_optimizers import InState
 from devices import DEVICE
+from moshpit._run.monitor import Monitor
 from optimizer_runs import BATCH, OptimizerRuns, batch_of, weights
 from peer_threads import train_together
 from torch import nn, optim
@@ -130,18 +132,27 @@ class PlainPeers:
 
 
 class SameAsPyTorch(OptimizerRuns):
-    def check(self, case):
-        pairs, plain = [case.build(device) for device in case.devices], PlainPeers(case)
+    def train(self, case, steps):
+        """Returns the models and optimizers, or None if a peer has averaged alone."""
+        pairs = [case.build(device) for device in case.devices]
 
         def iterate(index, optimizer, done):
             self.assertFalse(case.is_refused())
             case.backward(pairs[index][0], index, done)
             optimizer.step()
 
+        with mock.patch.object(Monitor, "note", autospec=True, side_effect=Monitor.note) as note:
+            train_together(pairs, iterate, steps, **case.options())
+        rounds = [one for call in note.call_args_list for one in call.args[1].rounds]
+        return None if any(one.outcome == "alone" for one in rounds) else pairs
+
+    def check(self, case):
         if case.is_refused():
-            self.assertRaises(moshpit.Error, train_together, pairs, iterate, 1, **case.options())
+            self.assertRaises(moshpit.Error, self.train, case, 1)
             return
-        train_together(pairs, iterate, STEPS, **case.options())
+        # A group goes on without a peer that stalls for half a second, as on a busy machine.
+        pairs, plain = self.train(case, STEPS) or self.train(case, STEPS), PlainPeers(case)
+        self.assertIsNotNone(pairs, "the peers do not meet")
         for done in range(STEPS):
             plain.step(done)
         tolerance = 1e-5 if case.dtype == torch.float32 else 4 * torch.finfo(case.dtype).eps
