@@ -164,7 +164,7 @@ StepRequest AutoTraining::begin(const Run& run) {
   const bool abstains = edit == EditRole::withholds || edit == EditRole::yields;
   return turns_.begin({.step = step,
                        .others_began = run.newest_step >= next,
-                       .samples = abstains ? 0 : samples,
+                       .samples = edit_.weight_for(edit, samples),
                        .tempo = tempo,
                        .since_last = since,
                        .saves_work = edit == EditRole::none ? timetable_.saves_work() : abstains,
@@ -195,7 +195,7 @@ void AutoTraining::end_turn(StepOutcome outcome, Duration computing) {
   turns_.settle(std::move(outcome));
   if (came_back) timetable_.turn_came_back(turns_.latest_step());
   if (!came_back) {
-    edit_.step_ended(step, review->provenance.tempo.value_or(Tempo()).is_edited, local_steps());
+    edit_.step_ended(step, review->provenance.tempo.value_or(Tempo()), local_steps());
     if (fragment_at(plan_, step) == 0)
       samples().turn_ended(*review, replica_.lineage(0).work(), has_others);
   }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/provenance.hpp"
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
@@ -29,10 +30,13 @@ class ScriptEdit {
   void happened(std::uint64_t step, std::uint64_t local_steps) {
     if (!waiting_) waiting_ = {step, local_steps};
   }
-  void step_ended(std::uint64_t step, bool most_have_edited, std::uint64_t local_steps);
+  // `agreed`: by the step's group.
+  void step_ended(std::uint64_t step, const Tempo& agreed, std::uint64_t local_steps);
 
   bool is_waiting() const { return waiting_.has_value(); }
   EditRole role_in(std::uint64_t step, bool has_company) const;
+  // Of a turn that has this role and so many samples.
+  double weight_for(EditRole role, double samples);
 
  private:
   struct Moment {
@@ -47,7 +51,9 @@ class ScriptEdit {
   std::optional<Moment> waiting_;
   std::uint64_t first_ = 0;  // of the steps in which edits are shared
   std::uint64_t end_ = 0;
-  bool is_editor_ = false;  // in those
+  std::uint64_t least_position_ = 0;  // of the run, before which they do not end
+  bool is_editor_ = false;            // in those
+  double weight_ = 0;                 // in all of those
 };
 
 }  // namespace moshpit
