@@ -39,6 +39,8 @@ constexpr double steps_of_momentum = 40;
 constexpr double noise_left_in_weights = 0.375;
 // A momentum needs time to build up, so early in a run it covers only this share of the steps.
 constexpr double share_of_the_past = 0.125;
+// An optimizer's momentum answers an error over about ten steps, and slow peers make fewer.
+constexpr double steps_of_correction = 20;
 
 double progress_at(double straightness, double lasting_straightness) {
   const double margin = std::min(lasting_straightness - straightness_by_chance,
@@ -141,7 +143,8 @@ Carry UpdateRule::carry() const {
 // Most of a short run still averages.
 bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period) {
   const auto last = static_cast<double>(last_position);
-  return last > 0 && static_cast<double>(position) >= last - std::min(4 * period / 3, last / 8);
+  const double saved = std::min(std::max(4 * period / 3, steps_of_correction), last / 8);
+  return last > 0 && static_cast<double>(position) >= last - saved;
 }
 
 }  // namespace moshpit

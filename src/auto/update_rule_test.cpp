@@ -148,5 +148,10 @@ TEST(UpdateRule, TheLastPeriodSavesItsWork) {
   EXPECT_FALSE(saves_work_for_the_end(5, 0, 30));
 }
 
+TEST(UpdateRule, AShortPeriodLeavesTheOptimizerTimeToCorrectErrors) {
+  EXPECT_FALSE(saves_work_for_the_end(979, 1000, 4));
+  EXPECT_TRUE(saves_work_for_the_end(980, 1000, 4));
+}
+
 }  // namespace
 }  // namespace moshpit
