@@ -135,7 +135,8 @@ std::optional<Time> Timetable::due_at(const RunSeen& run, std::uint64_t latest_s
   if (run.newest_step > latest_step || is_hurried_) return run.now;
   const std::uint32_t next = fragment_at(plan_, latest_step + 1);
   const bool has_steps_left = latest_step / plan_.fragments < position_.steps();
-  const bool has_reason = changes_[next].steps_waiting() >= (agreed_ ? 1 : first_steps) || is_held;
+  const bool has_reason = changes_[next].steps_waiting() >= (agreed_ ? 1 : first_steps) ||
+                          is_held || has_steps_to_report(next);
   if (!has_steps_left || !has_reason) return std::nullopt;
   if (under_way_.empty()) return earliest_turn(next);
   return std::max(earliest_turn(next), turns_[latest_fragment_].began + between_steps());
@@ -174,6 +175,14 @@ Tempo Timetable::tempo(std::uint32_t fragment, Time now) const {
 bool Timetable::saves_work() const {
   const double period = cadence().value_or(Cadence()).period_in_steps();
   return has_company() && saves_work_for_the_end(position_.steps(), position_.last_step(), period);
+}
+
+// Turns that take no work still count the samples, until they could hold up the last average.
+bool Timetable::has_steps_to_report(std::uint32_t fragment) const {
+  if (!saves_work() || local_steps_ == turns_[fragment].local_steps) return false;
+  const double margin = steps_until_corrected(cadence().value_or(Cadence()).period_in_steps());
+  return static_cast<double>(position_.steps()) + margin <
+         static_cast<double>(position_.last_step());
 }
 
 Duration Timetable::wait_for_batch() const {

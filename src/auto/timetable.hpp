@@ -92,6 +92,7 @@ class Timetable {
   double latest_batch() const { return latest_batch_; }  // samples
 
  private:
+  bool has_steps_to_report(std::uint32_t fragment) const;
   void measure(const StepOutcome& outcome, Duration computing);
   Duration period() const;
   Duration wait_for_batch() const;
