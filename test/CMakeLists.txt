@@ -88,7 +88,7 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   # A bad update beside work that was packed long ago, and a slow link that only one owner sees.
   # Unequal pulls, which let rounding errors add up. A slow lookup before the last average.
   # The means of a pause, and the old costs of a peer that has caught up. A kill in a partition.
-  foreach(seed 300 957 2012 2210 2223 2492 2581 2776 3055 3147 3931 4078 4085 4429 4465 4555)
+  foreach(seed 300 957 2012 2210 2223 2492 2581 2776 3055 3147 3931 4078 4085 4429 4465 4555 11969)
     moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2)
   endforeach()
   moshpit_sweep(training_in_sites check_training --sites 1 20)

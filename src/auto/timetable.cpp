@@ -180,9 +180,8 @@ bool Timetable::saves_work() const {
 // Turns that take no work still count the samples, until they could hold up the last average.
 bool Timetable::has_steps_to_report(std::uint32_t fragment) const {
   if (!saves_work() || local_steps_ == turns_[fragment].local_steps) return false;
-  const double margin = steps_until_corrected(cadence().value_or(Cadence()).period_in_steps());
-  return static_cast<double>(position_.steps()) + margin <
-         static_cast<double>(position_.last_step());
+  const double turn = cadence().value_or(Cadence()).period_in_steps() / plan_.fragments;
+  return static_cast<double>(position_.steps()) + turn < static_cast<double>(position_.last_step());
 }
 
 Duration Timetable::wait_for_batch() const {

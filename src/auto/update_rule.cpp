@@ -140,13 +140,10 @@ Carry UpdateRule::carry() const {
 }
 
 // A mean arrives about a third of a period late, and correcting its errors takes another period.
-double steps_until_corrected(double period) { return 4 * period / 3; }
-
 // Most of a short run still averages.
 bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period) {
   const auto last = static_cast<double>(last_position);
-  const double needed = std::max(steps_until_corrected(period), steps_of_correction);
-  const double saved = std::min(needed, last / 8);
+  const double saved = std::min(std::max(4 * period / 3, steps_of_correction), last / 8);
   return last > 0 && static_cast<double>(position) >= last - saved;
 }
 

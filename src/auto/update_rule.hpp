@@ -87,7 +87,5 @@ class UpdateRule {
 
 // Whether a step at this position is to take no work. `period` is in steps.
 bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period);
-// The part of those steps that the period explains.
-double steps_until_corrected(double period);
 
 }  // namespace moshpit
