@@ -27,5 +27,20 @@ TEST(SmoothedLoss, OneBatchAfterAPauseDoesNotReplaceTheOthers) {
   EXPECT_EQ(loss.value(), 3);
 }
 
+// Of a slow machine whose loss is 0.02, after so many batches with a loss of 7.
+double loss_after_hard_batches(int hard_batches) {
+  SmoothedLoss loss;
+  std::uint64_t position = 0;
+  for (int batch = 0; batch < 20 + hard_batches; ++batch) {
+    loss.add(batch < 20 ? 0.02 : 7, position += 5);
+  }
+  return loss.value().value_or(0);
+}
+
+TEST(SmoothedLoss, RareHardBatchesAreNoRise) {
+  EXPECT_DOUBLE_EQ(loss_after_hard_batches(2), 0.02);
+  EXPECT_GT(loss_after_hard_batches(3), 1);
+}
+
 }  // namespace
 }  // namespace moshpit
