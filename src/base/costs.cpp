@@ -100,6 +100,12 @@ bool is_worth_its_period(double share_of_machines, double period_in_steps) {
   return lost_by_a_step * period_in_steps <= share_of_machines / 2;
 }
 
+double steps_for_links(const Costs& costs) {
+  Cadence cadence = cadence_for(costs);
+  cadence.period -= from_seconds(bound_of_machines(costs).seconds) - cadence.local_step;
+  return cadence.period_in_steps();
+}
+
 Costs slowed_to(Costs costs, Duration period) {
   const double sending = share_of_link * seconds(period) / bits_per_value(Codec::int1);
   costs.sending = std::max(costs.sending, sending);

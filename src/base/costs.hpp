@@ -29,6 +29,9 @@ Cadence cadence_for(const Costs& costs);
 // that the site's link needs.
 bool is_worth_its_period(double share_of_machines, double period_in_steps);
 
+// The period in local steps, without those that the machines' CPU time would need on any link.
+double steps_for_links(const Costs& costs);
+
 // The same costs, with a link that needs at least this period.
 Costs slowed_to(Costs costs, Duration period);
 

@@ -21,6 +21,16 @@ TEST(Costs, ASlowLinkGetsOneBitAndKeepsAFifthFree) {
   EXPECT_EQ(cadence.traffic_sentence(), "Each machine sends up to 36 GB an hour.");
 }
 
+TEST(Costs, ALinkIsNotChargedForThePeriodOfBusyMachines) {
+  Costs costs = costs_at(100);
+  EXPECT_NEAR(steps_for_links(costs), cadence_for(costs).period_in_steps(), 1e-6);
+  costs.computing = 0.6;
+  EXPECT_NEAR(cadence_for(costs).period_in_steps(), 10, 1e-6);
+  EXPECT_NEAR(steps_for_links(costs), 1, 1e-6);
+  costs.sending = 3.2;
+  EXPECT_NEAR(steps_for_links(costs), cadence_for(costs).period_in_steps() - 9, 1e-6);
+}
+
 TEST(Costs, FrequencyComesBeforePrecision) {
   for (const auto& [megabits, codec] :
        {std::pair(500, Codec::int1), {2000, Codec::int2}, {10'000, Codec::int4}}) {

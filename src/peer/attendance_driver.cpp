@@ -119,7 +119,7 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
   for (const RoundReport& round : report.rounds) {
     tell_late_members(round, admission.is_narrowest(), review.provenance.tempo->costs);
   }
-  const double period = cadence_for(review.provenance.tempo->costs).period_in_steps();
+  const double period = steps_for_links(review.provenance.tempo->costs);
   if (is_site_worth(period) || is_lone_machine_worth(report, period)) slow_members_ = {};
   const Attendance::Duties duties =
       attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
