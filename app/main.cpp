@@ -32,6 +32,7 @@ int main(int argc, char** argv) {
   moshpit::declare_join(program, exit_code);
   moshpit::declare_invite(program, exit_code);
   moshpit::declare_helper(program, exit_code);
+  moshpit::declare_orders(program, exit_code);
   moshpit::declare_status(program, exit_code);
   moshpit::declare_watch(program, exit_code);
   moshpit::declare_doctor(program, exit_code);

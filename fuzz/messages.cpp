@@ -5,6 +5,7 @@
 #include "wire/match_messages.hpp"
 #include "wire/meeting_messages.hpp"
 #include "wire/net_messages.hpp"
+#include "wire/order_messages.hpp"
 #include "wire/provenance_messages.hpp"
 #include "wire/proxy_reply.hpp"
 #include "wire/punch_messages.hpp"
@@ -24,6 +25,12 @@ Bytes encoded(const Message& message) {
 Bytes encoded(const Opening& opening) {
   return std::visit([](const auto& message) { return encode(message); }, opening);
 }
+template <class Content>
+Bytes with_blank_signature(const Content& content) {
+  return joined({encode(content), Bytes(owner_signature_size)});
+}
+Bytes encoded(const Grant& grant) { return with_blank_signature(grant); }
+Bytes encoded(const Orders& orders) { return with_blank_signature(orders); }
 Bytes encoded(const StatePiece& piece) { return encode_piece(piece.piece, piece.values); }
 Bytes encoded(const ProxyReply& reply) {
   if (reply.status == 0) return to_bytes("HTTP/1.");
@@ -166,6 +173,13 @@ Parsers message_parsers() {
       family("sighting question", decode_sighting_question, SightingQuestion{peer, 1}),
       family("sighting", decode_sighting, Sighting{{"2001:db8::1", 4000}, true}),
       family("proxy reply", decode_proxy_reply, ProxyReply{200}, ProxyReply{407}, ProxyReply{}),
+      family("grant", decode_signed_grant, Grant{"alice", GrantRole::helper, Bytes(32), 5, 6}),
+      family("orders", decode_signed_orders, Orders{3, RunCommand::pause, {{"bob", 1}}, {2, 99}}),
+      family("roster", decode_roster, Roster{3, true, {{contact, "alice", "gpu-1", true}}}),
+      family("block question", decode_block_question, BlockQuestion{2, 7}),
+      family("opening with an owner", decode_opening,
+             Hello{.run = {}, .sender = contact, .badge = {note, note, note, 2, "gpu-1"}},
+             Refusal{.reason = RefusalReason::removed, .orders = note}),
   };
 }
 

@@ -4,13 +4,16 @@
 #include "base/hash.hpp"
 #include "base/plain_text.hpp"
 #include "base/typed_address.hpp"
+#include "base/typed_duration.hpp"
 #include "base/typed_number.hpp"
 #include "base/typed_text.hpp"
 #include "fuzz/fuzzer.hpp"
 #include "moshpit/bandwidth_limit.hpp"
 #include "moshpit/grid.hpp"
 #include "moshpit/invite.hpp"
+#include "run/owner_key.hpp"
 #include "web/http_message.hpp"
+#include "wire/order_messages.hpp"
 
 namespace moshpit {
 namespace {
@@ -58,6 +61,8 @@ bool check_invite_payload(ByteView input) {
   const auto again = Invite::parse(invite->text());
   MOSHPIT_ASSERT(again && again->run == invite->run && again->secret == invite->secret);
   MOSHPIT_ASSERT(again->addresses == invite->addresses && again->watch_only == invite->watch_only);
+  MOSHPIT_ASSERT(again->default_mode == invite->default_mode &&
+                 again->personal == invite->personal);
   return true;
 }
 
@@ -95,14 +100,27 @@ Parsers text_parsers() {
   const std::string old_payload = "\1" + std::string(sizeof(RunId), 'r') + secret + addresses;
   const std::string premade_payload = "\2" + secret + addresses;
   const std::string watch_payload = "\3" + old_payload;
+  const Bytes grant = joined({encode(Grant{"alice", GrantRole::member, Bytes(signing_key_size)}),
+                              Bytes(owner_signature_size)});
+  const std::string mode_payload = "\4" + secret + std::string{'\3', '\0'} + addresses;
+  const std::string personal_payload = "\4" + secret + '\3' + static_cast<char>(grant.size()) +
+                                       std::string(2 * signing_key_size, 'k') +
+                                       std::string(as_text(grant)) + addresses;
+  const Invite personal = parse_with_checksum(personal_payload).value();
+  const auto key_text = [](const OwnerKey& key) { return text_of(key); };
+  const auto in_seconds = [](Duration time) {
+    return std::to_string(time / std::chrono::seconds(1)) + "s";
+  };
   const std::string invite = parse_with_checksum(old_payload)->text();
   const std::string premade = parse_with_checksum(premade_payload)->text();
   const std::string wrapped = "join '" + invite.substr(0, 40) + "\r\n " + invite.substr(40) + "' x";
   return {
-      text_parser("invites", Invite::parse, text, {invite, premade + " " + premade, wrapped}),
+      text_parser("invites", Invite::parse, text,
+                  {invite, premade + " " + premade, wrapped, personal.text()}),
       {"invite payloads",
        check_invite_payload,
-       {to_bytes(old_payload), to_bytes(premade_payload), to_bytes(watch_payload)}},
+       {to_bytes(old_payload), to_bytes(premade_payload), to_bytes(watch_payload),
+        to_bytes(mode_payload), to_bytes(personal_payload)}},
       text_parser("counts", typed_count, decimal, {"010", "2.5e3", "10,000", "1_000", "0xff"}),
       text_parser("sizes", typed_size, decimal, {"1.5M", "'64 MB'", "2GiB"}),
       text_parser("rates", typed_rate, decimal, {"1.5 MB/s", "8MiB", "100Mbit", "100 Mbps"}),
@@ -118,6 +136,9 @@ Parsers text_parsers() {
        check_http_request,
        {to_bytes("GET /metrics?a=1 HTTP/1.1\r\nAccept: */*\r\nHost: localhost:8080\r\n\r\n"),
         to_bytes("HEAD / HTTP/1.0\nhost: [::1]\n\n")}},
+      text_parser("owner keys", parse_owner_key, key_text,
+                  {text_of({Bytes(signing_key_size), personal})}),
+      text_parser("durations", typed_duration, in_seconds, {"30d", "1.5 hours"}),
   };
 }
 

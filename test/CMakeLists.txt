@@ -144,7 +144,7 @@ endif()
 
 # The program as a user meets it: real processes and sockets. Another compiler and the sanitizers
 # run those in which they may make a difference.
-set(loopbacks program aliases simulate experiment bench all_reduce address training divergence page invite doctor)
+set(loopbacks program aliases simulate experiment bench all_reduce address training divergence page invite doctor owner)
 if(MOSHPIT_SANITIZE STREQUAL "thread")
   set(loopbacks training)
 elseif(MOSHPIT_SANITIZE)
@@ -206,7 +206,7 @@ moshpit_stage(style TESTS tidy tidy_planted lint_planted snippets TARGETS moshpi
 moshpit_stage(sweeps TESTS scenario_traces training_checker_on_a_grid)
 moshpit_stage(processes TARGETS moshpit_lab
               TESTS loopback loopback_aliases loopback_address loopback_divergence loopback_page loopback_invite
-                    loopback_doctor nat_helper nat_paths nat_reachability embedding missing_packages cli_reference)
+                    loopback_doctor loopback_owner nat_helper nat_paths nat_reachability embedding missing_packages cli_reference)
 moshpit_stage(lab TARGETS moshpit_lab wide_area_router
               TESTS failpoints swarm_of_1024 averaging_of_a_million loopback_simulate loopback_bench loopback_all_reduce)
 moshpit_stage(experiments TARGETS moshpit_lab TESTS loopback_experiment)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/fragments.hpp"
+#include "web/odd_members.hpp"
 
 namespace moshpit {
 namespace {
@@ -355,12 +356,19 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   report_broken_paths(diagnosis);
   report_incomplete_rounds(members, diagnosis);
   compare_replicas(grid, members, diagnosis);
+  const bool is_paused =
+      std::ranges::any_of(members, [](const MemberStatus& one) { return one.health.is_paused; });
+  if (is_paused) diagnosis.facts.is_stalled = false;
   report_stall(diagnosis);
+  for (const auto& findings : {findings_on_setups(members), findings_on_losses(members)}) {
+    diagnosis.findings.insert(diagnosis.findings.end(), findings.begin(), findings.end());
+  }
   report_weak_machines(members, diagnosis);
   const MemberStatus* slow = slow_member(members, diagnosis);
   if (slow)
     diagnosis.findings.push_back(finding_on_slow(*slow, diagnosis.delays.at(slow->id), members));
-  diagnosis.waiting_for = what_the_run_waits_for(plan, members, slow, diagnosis);
+  diagnosis.waiting_for = is_paused ? "its owner, who has paused it"
+                                    : what_the_run_waits_for(plan, members, slow, diagnosis);
   return diagnosis;
 }
 

@@ -224,5 +224,28 @@ moshpit_peer_loss{peer="6200000000000000",name="b"} +Inf
   EXPECT_NE(metrics().find(expected), std::string::npos) << metrics();
 }
 
+TEST_F(DiagnosisTest, OtherSettingsTokensAndAHighLossAreNamed) {
+  for (MemberStatus& member : members) {
+    member.health.optimizer_settings = "AdamW lr=0.005 eps=1e-08";
+    member.health.batch_size = 8;
+    member.loss = member.health.usual_loss = 0.4;
+  }
+  members[1].health.batch_size = 512;
+  members[1].loss = 3;  // one hard batch
+  EXPECT_EQ(findings(), "");
+  members[1] = members[0];
+  members[1].id.bytes[1] = std::byte{1};
+  members[2].health.optimizer_settings = "AdamW lr=0.5 eps=1e-08";
+  members[2].health.batch_size = 8000;
+  members[2].loss = members[2].health.usual_loss = 2.3;
+  for (const char* expected :
+       {"settings: The optimizer of c (63000000) has lr=0.5, where the run has lr=0.005.",
+        "batch: The batch size of c (",
+        "loss: The loss of c (63000000) is about 2.3, and that of the others 0.4."}) {
+    EXPECT_NE(findings().find(expected), std::string::npos) << findings();
+  }
+  EXPECT_EQ(diagnosis().findings.size(), 3U);
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -10,6 +10,7 @@ namespace moshpit {
 void declare_run(CLI::App& program, int& exit_code);
 void declare_join(CLI::App& program, int& exit_code);
 void declare_invite(CLI::App& program, int& exit_code);
+void declare_orders(CLI::App& program, int& exit_code);  // members, remove, pause, ...
 void declare_helper(CLI::App& program, int& exit_code);
 void declare_demo(CLI::App& program, int& exit_code);
 void declare_status(CLI::App& program, int& exit_code);

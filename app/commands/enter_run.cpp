@@ -17,15 +17,16 @@ namespace moshpit {
 namespace {
 
 // A damaged folder does not stop the machine, because another one may have a good checkpoint.
-std::optional<Checkpoint> newest_in(const std::string& folder, const Output& output) {
-  if (std::error_code unknown; !std::filesystem::exists(folder, unknown)) return std::nullopt;
-  auto loaded = load_newest_checkpoint(folder);
+Result<std::optional<Checkpoint>> newest_in(const std::string& folder, const Invite& invite,
+                                            const Output& output) {
+  auto loaded = checkpoint_to_continue(invite, folder);
   if (!loaded) {
+    if (loaded.error().cause() == ErrorCause::rollback_failed) return loaded.error();
     if (loaded.error().cause() != ErrorCause::no_checkpoint) output.warn(loaded.error().message());
-    return std::nullopt;
+    return std::optional<Checkpoint>();
   }
   for (const std::string& skipped : loaded->skipped) output.warn(skipped);
-  return std::move(loaded->checkpoint);
+  return std::optional(std::move(loaded->checkpoint));
 }
 
 // The plan has the names that options had in 0.1.0.
@@ -35,7 +36,7 @@ Error with_preferred_names(const Error& error) {
     const std::size_t at = message.find(" " + one.name + " is ");
     if (at != std::string::npos) message.replace(at + 1, one.name.size(), preferred_name(one.name));
   }
-  return Error(error.code(), message);
+  return Error(error.code(), message, error.cause());
 }
 
 std::string how_it_began(const Peer& peer, std::uint64_t own_step, const std::string& folder) {
@@ -43,7 +44,8 @@ std::string how_it_began(const Peer& peer, std::uint64_t own_step, const std::st
     return fmt::format("Joined the run at averaging step {}.", peer.newest_step());
   }
   if (own_step == 0) return "Started the run.";
-  return fmt::format("Resumed the run from averaging step {} in {}.", own_step, folder);
+  return fmt::format("Resumed the run from averaging step {}{}.", own_step,
+                     folder.empty() ? "" : " in " + folder);
 }
 
 // No failure: whoever starts again whatever ended is done. What it was to save is written now.
@@ -82,6 +84,7 @@ Result<Peer> open_peer(Course course, const RunOptions& options, const Output& o
   const ParticipationOptions& own = options.participation;
   course.overtakes = course.overtakes || !options.resume.empty();
   Entry entry{.options = own.peer, .while_waiting = telling_waits(output)};
+  entry.options.orders_folder = own.training.checkpoints;
   if (own.command->count(std::string("--") + adopted_setting) == 0) {
     entry.adopted_settings = {adopted_setting};
   }
@@ -141,7 +144,9 @@ int enter_run(const RunOptions& options, const std::optional<Invite>& premade,
 int run_with_premade(RunOptions options, const Invite& invite, const Output& output,
                      const Interrupt& interrupt) {
   ParticipationOptions& own = options.participation;
-  std::optional<Checkpoint> from = newest_in(own.training.checkpoints, output);
+  auto newest = newest_in(own.training.checkpoints, invite, output);
+  if (!newest) return output.fail(newest.error());
+  std::optional<Checkpoint> from = *std::move(newest);
   const auto settings = from ? settings_to_continue(from->plan, own) : own.settings;
   if (!settings) return output.fail(settings.error());
   own.settings = *settings;

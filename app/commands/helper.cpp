@@ -56,6 +56,7 @@ int run_helper(const HelperOptions& options) {
   int looks_with_problem = 0;
   for (int look = 0; !interrupt.requested(); look = (look + 1) % looks_between_helper_lines) {
     const HelperStatus status = (*helper)->status();
+    if (status.dismissal) return output.fail(*status.dismissal);
     const bool is_news = status.addresses != last.addresses || status.trainers != last.trainers ||
                          status.outbound_only != last.outbound_only;
     if (is_news || look == 0) tell_helper_status(**helper, status, output);
@@ -85,7 +86,7 @@ void declare_helper(CLI::App& program, int& exit_code) {
   command->add_flag("--json", options->json, "Print one JSON object per line");
   command->footer(
       "Run it on a machine with an open port. It needs no model, data or PyTorch, and runs until\n"
-      "it is stopped. It can read the updates that it relays.\n"
+      "it is stopped. It cannot read what it relays, but a member's invite lets it join.\n"
       "Example:\n"
       "  moshpit invite new helper.example.org:4000 > run.invite\n"
       "  moshpit helper --invite-file run.invite    on that machine, before or after the trainers");

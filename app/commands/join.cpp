@@ -12,6 +12,7 @@
 #include "app/options/settings_file.hpp"
 #include "app/system/folder_lock.hpp"
 #include "app/training/way_back.hpp"
+#include "moshpit/lifecycle.hpp"
 
 namespace moshpit {
 namespace {
@@ -72,7 +73,11 @@ int take_part_in(const JoinOptions& options) {
   if (was_in(invite->run, options.participation.peer.identity)) {
     output.say("Rejoining this peer's previous run; waiting up to 90 s for an answer.");
   }
-  return join_run(options.participation, *std::move(invite), std::nullopt, output, interrupt);
+  int exit_code = Output::enter_again;
+  while (exit_code == Output::enter_again) {
+    exit_code = join_run(options.participation, *invite, std::nullopt, output, interrupt);
+  }
+  return exit_code;
 }
 
 // Of the options that a run is started with, those that say something else here.
@@ -110,6 +115,7 @@ Result<bool> still_goes_on(const Result<SeenRun>& run, const std::string& identi
 int join_run(ParticipationOptions options, Invite invite, std::optional<Checkpoint> own,
              const Output& output, const Interrupt& interrupt) {
   options.peer.comes_back = was_in(invite.run, options.peer.identity);
+  options.peer.orders_folder = options.training.checkpoints;
   invite = with_way_back(std::move(invite), options.peer.identity);
   if (options.check.enabled) return check_averaging_with(options, invite, output, interrupt);
   const auto fits = become_what_the_run_needs(options.peer, invite, output);
@@ -118,6 +124,9 @@ int join_run(ParticipationOptions options, Invite invite, std::optional<Checkpoi
   if (!folder) return output.fail(folder.error());
   auto peer = meet(invite, {}, options.peer, telling_waits(output));
   if (!peer) return output.fail(peer.error());
+  if (peer->owner_status().rollback > 0) {  // for its side effect on the folder
+    [[maybe_unused]] const auto last = checkpoint_to_continue(invite, options.training.checkpoints);
+  }
   const auto settings = agreed_settings(options, peer->plan());
   if (!settings) return output.fail(settings.error());
   const auto learner = make_learner_for(peer->plan().model, *settings, options.training.data,

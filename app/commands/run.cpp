@@ -148,8 +148,12 @@ int run_with_invite(RunOptions options, Invite invite, const Output& output,
   }
   if (auto problem = problem_with_resume(options.resume, folder)) return output.fail(*problem);
   complete_settings(options, output);
-  if (!options.resume.empty()) return resume_run(std::move(options), output, interrupt, invite);
-  return run_with_premade(std::move(options), invite, output, interrupt);
+  int exit_code = Output::enter_again;
+  if (!options.resume.empty()) exit_code = resume_run(options, output, interrupt, invite);
+  while (exit_code == Output::enter_again) {
+    exit_code = run_with_premade(options, invite, output, interrupt);
+  }
+  return exit_code;
 }
 
 int start_run(RunOptions options) {

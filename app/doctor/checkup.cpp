@@ -13,6 +13,7 @@
 #include "net/tcp_transport.hpp"
 #include "peer/listening.hpp"
 #include "peer/option_checks.hpp"
+#include "peer/personal_invite.hpp"
 #include "train/memory_check.hpp"
 
 namespace moshpit {
@@ -44,15 +45,18 @@ class Stage {
 
   std::vector<Address> addresses() const { return transport_->addresses(); }
 
-  Examination examine_run(const Invite& invite) {
-    Membership membership{invite.run, invite.secret, addresses().empty()};
-    membership.observer = true;
-    membership.watch_only = invite.watch_only;
-    Network network(loop_.loop(), *transport_, identity_, std::move(membership));
+  Result<Examination> examine_run(const Invite& invite) {
+    auto membership = membership_from(invite, OrderStore(invite.run, ""), "");
+    if (!membership) return membership.error();
+    membership->outbound_only = addresses().empty();
+    membership->observer = true;
+    Network network(loop_.loop(), *transport_, identity_, *std::move(membership));
     Examination found;
     TaskGroup tasks(loop_.loop());
     tasks.spawn(examine_and_leave(network, invite, found));
     loop_.run();
+    const auto dismissal = invite.personal ? network.authority()->dismissal(true) : std::nullopt;
+    if (dismissal) return *dismissal;
     return found;
   }
 
@@ -103,6 +107,7 @@ Result<void> listen_as_a_trainer(Stage& stage, PeerOptions options, const Invite
 }  // namespace
 
 Result<Checkup> check_up(const std::optional<Invite>& invite, PeerOptions options) {
+  if (invite && is_for_helper(*invite)) return check_up(watch_only_invite(*invite), options);
   if (const auto usable = check_addresses(options); !usable) return usable.error();
   Checkup checkup{.memory = machine_memory(),
                   .interfaces = dialable_addresses("::", 0),
@@ -125,7 +130,9 @@ Result<Checkup> check_up(const std::optional<Invite>& invite, PeerOptions option
   if (!listens || invite->watch_only) {
     if (const auto dials = stage.listen({.outbound_only = true}); !dials) return dials.error();
   }
-  checkup.run = stage.examine_run(*invite);
+  auto run = stage.examine_run(*invite);
+  if (!run) return run.error();
+  checkup.run = *std::move(run);
   return checkup;
 }
 

@@ -37,6 +37,11 @@ void Output::warn(const std::string& sentence) const {
 }
 
 int Output::fail(const Error& error) const {
+  if (error.cause() == ErrorCause::rolled_back) {
+    event({{"event", "rollback"}});
+    say("The owner has rolled the run back. Entering it again.");
+    return enter_again;
+  }
   event({{"event", "error"}, {"message", error.message()}});
   write(stderr, "moshpit: " + error.message() + "\n");
   const bool is_impossible =

@@ -21,7 +21,9 @@ class Output {
   void warn(const std::string& sentence) const;
 
   // Returns the program's exit code for it: 2 if what the caller asks for is impossible, else 1.
+  // A rollback is no failure: it gives enter_again, and the command must start over.
   int fail(const Error& error) const;
+  static constexpr int enter_again = -1;
 
  private:
   bool json_;

@@ -80,6 +80,7 @@ class LocalWork {
   }
 
   void local_step() {
+    wait_while_paused();
     // There is nothing to learn alone, and the steps would take the run's clock along.
     if (!trainer_.has_state() && is_without_line()) return interrupt_.pause(1s);
     const auto loss = batches_.compute([this](const StepReport& report) { step_settled(report); });
@@ -112,6 +113,12 @@ class LocalWork {
     return say_farewell();
   }
 
+  // Its model is no longer the run's, so it saves nothing.
+  int obey(const Error& dismissal) {
+    tell_written(true);
+    return output_.fail(dismissal);
+  }
+
   int finish() {
     teller_.tell_progress(losses_.recent(), ProgressLines::Kind::last);
     // The others may take a minute, and somebody here lose patience.
@@ -139,6 +146,12 @@ class LocalWork {
     };
     if (is_needed()) output_.say("staying until a slower peer has the final model; Ctrl+C leaves");
     while (is_needed()) interrupt_.pause(std::chrono::milliseconds(50));
+  }
+
+  void wait_while_paused() {
+    if (!peer_.owner_status().is_paused) return;
+    output_.event({{"event", "paused"}});
+    while (trainer_.wait_while_paused(200ms)) tell_warnings();
   }
 
   bool is_without_line() const { return peer_.snapshot().connected.empty(); }
@@ -269,6 +282,8 @@ class LocalWork {
 // Lowers the priority of this thread, which trains, below that of the peer's: what other peers wait
 // for takes microseconds and comes first, also where there are more threads than cores.
 void yield_to_network() {
+  static bool has_yielded = false;  // before a rollback
+  if (std::exchange(has_yielded, true)) return;
   const auto thread = static_cast<id_t>(syscall(SYS_gettid));  // gettid() needs glibc 2.30
   setpriority(PRIO_PROCESS, thread, getpriority(PRIO_PROCESS, thread) + 5);
 }
@@ -318,7 +333,9 @@ int train(Peer& peer, Assignment assignment, const TrainingOptions& options, Iso
   if (!comes_late && !is_over(peer)) {
     const Gathering all{trainer->steps_begun(), renting_takes};
     const auto all_came = wait_for_members(peer, all, output, interrupt);
-    if (!all_came && !interrupt.requested()) return output.fail(all_came.error());
+    if (!all_came && !interrupt.requested()) {
+      return output.fail(peer.owner_status().dismissal.value_or(all_came.error()));
+    }
   }
   LocalWork work(peer, assignment, options, *std::move(trainer), isolation, output, interrupt);
   yield_to_network();
@@ -328,9 +345,11 @@ int train(Peer& peer, Assignment assignment, const TrainingOptions& options, Iso
   const Interrupt::Answer answer(interrupt, [&peer] { peer.leave(); });
   const auto goes_on = [&] { return !work.finished() && work.has_data() && work.has_run(); };
   while (!interrupt.requested() && goes_on()) work.local_step();
+  const std::optional<Error> dismissal = peer.owner_status().dismissal;
+  if (dismissal && !interrupt.requested()) return work.obey(*dismissal);
   if (!work.has_data()) return work.fail();
   if (!work.has_run()) return output.fail(Error(ErrorCode::unreachable, state_is_lost));
-  return interrupt.requested() ? work.leave() : work.finish();
+  return interrupt.requested() || peer.has_left() ? work.leave() : work.finish();
 }
 
 }  // namespace moshpit

@@ -102,6 +102,11 @@ struct PeerHealth {
   // That all peers together had trained on, as of its latest averaging step.
   double samples = 0;
 
+  std::string optimizer_settings{};  // as Peer::publish_optimizer_settings(); it may be left out
+  double batch_size = 0;
+  double usual_loss = 0;   // over the last seconds; 0 if it reports none
+  bool is_paused = false;  // by the run's owner
+
   bool operator==(const PeerHealth&) const = default;
 };
 

@@ -3,14 +3,25 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "moshpit/ids.hpp"
 #include "moshpit/result.hpp"
+#include "moshpit/run_plan.hpp"
 
 namespace moshpit {
+
+// The part of an invite that a run's owner has made for one person or helper (owner.hpp). Opaque.
+struct PersonalPart {
+  std::vector<std::byte> owner_key;
+  std::vector<std::byte> private_key;
+  std::vector<std::byte> grant;
+
+  bool operator==(const PersonalPart&) const = default;
+};
 
 struct Invite {
   static constexpr std::size_t secret_size = 16;  // bytes: 128 bits cannot be guessed
@@ -22,6 +33,9 @@ struct Invite {
   // Of an invite from watch_only_invite(). Its secret admits only observers.
   bool watch_only = false;
   bool from_premade = false;  // it was derived from a pre-made invite (meeting.hpp)
+  // Only of pre-made invites. With either, the text begins with "moshpit4:".
+  std::optional<TrainingMode> default_mode{};  // for a script that names none
+  std::optional<PersonalPart> personal{};
 
   // "moshpit1:" and one word of letters, digits, '-' and '_', with a checksum against half-copied
   // invites.
@@ -36,7 +50,7 @@ struct Invite {
 // computed from it. A watch-only invite is returned unchanged.
 Invite watch_only_invite(Invite invite);
 
-// ErrorCode::invalid_argument if the invite is watch-only.
+// ErrorCode::invalid_argument if the invite is watch-only, or for a helper.
 Result<void> check_full_access(const Invite& invite);
 
 }  // namespace moshpit

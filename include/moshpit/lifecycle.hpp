@@ -1,9 +1,13 @@
 // The life of a run on one machine: whether it starts, joins or resumes the run, and when it saves.
 //
+//   checkpoint = checkpoint_to_continue(invite, folder);
 //   course = decide({wanted, steps, invite, &checkpoint});
 //   peer = enter(course, {options});
 //   fit_checkpoint(checkpoint, peer, steps, folder);
 //   trainer = Trainer::resume(peer, model, checkpoint);
+//
+// After an error with ErrorCause::rolled_back, from any of these or from Trainer::finish(), destroy
+// the trainer and the peer, reset the optimizer, and begin again at the first line.
 #pragma once
 
 #include <cstdint>
@@ -42,6 +46,7 @@ struct Course {
   std::string reason{};    // one line for the log, with all that changes
   bool has_changes = false;
   std::optional<Invite> invite{};
+  std::uint64_t rollback = 0;  // that the checkpoint follows, for Arrival
 };
 
 // What a machine brings to enter().
@@ -58,8 +63,15 @@ struct Entry {
 // The mode of a new run for a script that names none. It is auto, unless the invite may belong to a
 // run of release 0.2.0, whose checkpoint a machine could bring later.
 TrainingMode default_mode(const std::optional<Invite>& invite);
-// Gives a pre-made invite another secret, which tells default_mode() that it is newer than that.
+// Sets the default mode of a pre-made invite.
 void mark_for_auto_mode(Invite& invite);
+
+// As load_newest_checkpoint(), but it follows the rollbacks of the run's owner: it moves earlier
+// checkpoints into a subfolder, and takes the rollback's own if the folder has no later one. The
+// folder may be empty or missing, which gives ErrorCause::no_checkpoint. If the checkpoint is the
+// run's last, it first asks the meeting points for newer orders, which can take some seconds.
+Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& invite,
+                                                const std::string& folder);
 
 // Pure. A stopped run may change everything but its model and its mode. Errors: incompatible, and
 // ErrorCause::checkpoint_ahead.

@@ -19,7 +19,7 @@
 namespace moshpit {
 
 // An invite with a fresh secret and one to five meeting points, each HOST:PORT. Its text begins
-// with "moshpit2:". Error: invalid_argument.
+// with "moshpit2:", or "moshpit4:" once it has a default mode. Error: invalid_argument.
 Result<Invite> new_invite(const std::vector<std::string>& meeting_points);
 
 bool is_premade(const Invite& invite);
@@ -40,6 +40,7 @@ struct Arrival {
   std::optional<Duration> timeout{};
   // If false, checkpoint_step only decides who starts the run, and never moves a live one forward.
   bool overtakes = true;
+  std::uint64_t rollback = 0;  // that the checkpoint follows: Course::rollback
 };
 
 // Called on the thread of meet(), several times a second with a pre-made invite, and otherwise

@@ -11,6 +11,7 @@
 #include "moshpit/invite.hpp"
 #include "moshpit/lifecycle.hpp"
 #include "moshpit/meeting.hpp"
+#include "moshpit/owner.hpp"
 #include "moshpit/peer.hpp"
 #include "moshpit/report.hpp"
 #include "moshpit/result.hpp"

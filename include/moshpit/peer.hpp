@@ -58,6 +58,20 @@ struct PeerOptions {
   // In auto mode, machines with the same site average among themselves first. Those with different
   // ones never do. Empty: sites are found by measurement. The limits are those of `name`.
   std::string site{};
+  // In a run that has an owner: a folder that outlives this machine, such as that of its
+  // checkpoints. The owner's orders are kept there, and in ~/.local/state/moshpit.
+  std::string orders_folder{};
+};
+
+// What the owner of a run (owner.hpp) asks of this peer. A Trainer obeys by itself.
+struct OwnerStatus {
+  bool is_paused = false;
+  bool is_stopped = false;
+  // The order number of the rollback that this peer's model follows; 0 if there was none.
+  std::uint64_t rollback = 0;
+  // Why this peer leaves the run by itself: ErrorCause::dismissed or rolled_back.
+  std::optional<Error> dismissal{};
+  std::string problem{};  // with storing the orders; empty if there is none
 };
 
 // What a peer knows at one moment.
@@ -248,6 +262,10 @@ class Peer {
   // then on. Any thread.
   void leave();
   bool has_left() const;
+  // Cheap. The default in a run without an owner.
+  OwnerStatus owner_status() const;
+  // Blocks while the run is paused and this peer is in it. True if it still is after `timeout`.
+  bool wait_while_paused(Duration timeout) const;
 
   const PeerId& id() const;
   const RunId& run() const;
@@ -302,6 +320,11 @@ class Peer {
   void publish_checkpoint(std::uint64_t step);
   // Adds this peer's goodput to what it publishes. A Trainer does so itself.
   void publish_time_use(const TimeUse& use);
+
+  // Adds the optimizer's first settings, as words such as "lr=0.001", and the samples of a batch.
+  // `moshpit status` names a peer whose values differ from the others'. A Trainer adds the batch.
+  void publish_optimizer_settings(std::string settings);
+  void publish_batch_size(double samples);
 
   // Tells the connected peers a few bytes at once, such as which data this peer has used. Each
   // bulletin replaces the one before. Error: invalid_argument, if it is empty or too long.

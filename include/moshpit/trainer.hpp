@@ -103,7 +103,12 @@ class Trainer {
   // Returns the reports of the steps that were applied just now: mostly none or one, and two where
   // a step of the state follows at once. With `loss`, that of the batch, others see how this peer
   // does (moshpit status, moshpit watch); without it, only if you call Peer::publish_progress().
+  // In a run that has an owner, it also blocks during a pause, and ends the run on a stop. After a
+  // removal or a rollback the Trainer is finished(), and finish() says so.
   std::vector<StepReport> after_batch(double samples, std::optional<double> loss = {});
+
+  // For a caller that cannot block for a whole pause. True if the run is still paused.
+  bool wait_while_paused(Duration timeout);
 
   // Between two parts of a batch whose gradients the caller adds up, because the whole does not fit
   // into memory or takes long: applies a step that is settled and begins one that is due, so that
@@ -173,6 +178,7 @@ class Trainer {
 
  private:
   explicit Trainer(std::unique_ptr<TrainerWork> work);
+  bool obey_owner();
   std::unique_ptr<TrainerWork> work_;
 };
 

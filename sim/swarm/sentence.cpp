@@ -41,6 +41,11 @@ class Sentence {
         return "refused: somebody else has your key";
       case RefusalReason::itself:
         return "refused: you have dialled yourself";
+      case RefusalReason::not_invited:
+      case RefusalReason::removed:
+      case RefusalReason::expired:
+      case RefusalReason::rolled_back:
+        return "refused: the owner does not admit you";
     }
     return {};
   }

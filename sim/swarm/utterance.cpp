@@ -42,6 +42,9 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::pieces:
     case Protocol::bulletin:
     case Protocol::extras:
+    case Protocol::orders:
+    case Protocol::roster:
+    case Protocol::rollback:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -80,6 +83,9 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::pieces:
     case Protocol::bulletin:
     case Protocol::extras:
+    case Protocol::orders:
+    case Protocol::roster:
+    case Protocol::rollback:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -110,6 +116,9 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::pieces:
     case Protocol::bulletin:
     case Protocol::extras:
+    case Protocol::orders:
+    case Protocol::roster:
+    case Protocol::rollback:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:

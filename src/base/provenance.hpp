@@ -40,6 +40,9 @@ inline constexpr std::size_t estimates_gauge = 2;  // buffers and optimizer stat
 
 inline constexpr std::size_t optimizer_settings_limit = 200;
 
+// A batch that is so many times the usual one is taken for a count of tokens, not of samples.
+inline constexpr double miscounted_batch_ratio = 100;
+
 // What the peers of an auto run tell each other. Each round combines it over the group.
 struct Tempo {
   Costs costs;
@@ -92,7 +95,9 @@ struct Provenance {
 
   // Only in auto mode.
   AnchorNews anchors{};
-  Neighbors neighbors{};  // the peers that it has found in its own site
+  Neighbors neighbors{};      // the peers that it has found in its own site
+  std::uint32_t strikes = 0;  // of its recent updates (average/influence.hpp)
+  std::uint16_t setup = 0;    // a hash of its optimizer's first settings; 0: unknown
 };
 
 struct Submission {

@@ -11,6 +11,7 @@
 
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "checkpoint/rollback_note.hpp"
 #include "wire/checkpoint_messages.hpp"
 #include "wire/plan_check.hpp"
 
@@ -359,6 +360,21 @@ Result<void> CheckpointFolder::renumber(const Checkpoint& checkpoint) {
     const bool is_kept = newest.health != Health::good && newest.last_good_step == one.step;
     const std::string file = file_of(one.step);
     auto done = is_kept ? files_.rename(file, path("last-good.checkpoint")) : files_.remove(file);
+    if (!done) return done;
+  }
+  return files_.sync_folder(folder_);
+}
+
+Result<void> CheckpointFolder::move_away_before(std::uint64_t rollback) {
+  const auto names = files_.names_in(folder_);
+  if (!names) return names.error();
+  const std::string subfolder = path(fmt::format("before-rollback-{}", rollback));
+  for (const std::string& name : *names) {
+    if (!is_name(name)) continue;
+    const auto header = read_header(files_, path(name));
+    if (header && rollback_before(header->checkpoint) >= rollback) continue;
+    auto done = files_.make_folder(subfolder);
+    if (done) done = files_.rename(path(name), fmt::format("{}/{}", subfolder, name));
     if (!done) return done;
   }
   return files_.sync_folder(folder_);

@@ -42,6 +42,9 @@ class CheckpointFolder {
   // For a run whose new plan counts fewer steps for the same work. Saves the checkpoint, and then
   // removes the files of greater steps, which would be taken for newer ones.
   Result<void> renumber(const Checkpoint& checkpoint);
+  // Moves the checkpoints from before that rollback into a subfolder, which no save touches.
+  Result<void> move_away_before(std::uint64_t rollback);
+
   Result<LoadedCheckpoint> load_newest();
   // Empty unless the newest checkpoint has diverged.
   std::optional<Divergence> divergence();

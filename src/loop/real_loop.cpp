@@ -105,6 +105,11 @@ RealLoop::RealLoop(std::size_t processors) : driver_(std::make_unique<Driver>())
 }
 RealLoop::~RealLoop() = default;
 
+std::uint64_t RealLoop::unix_time() {
+  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(since_epoch / std::chrono::seconds(1));
+}
+
 Loop& RealLoop::loop() { return driver_->loop; }
 asio::io_context& RealLoop::context() { return driver_->context; }
 asio::thread_pool* RealLoop::other_threads() {

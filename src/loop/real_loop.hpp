@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -27,6 +28,8 @@ class RealLoop {
   static Time now();
   // One that goes on while the machine sleeps. No loop follows it. Any thread.
   static Time since_boot();
+  // In seconds. Only for invites that expire, because machines disagree about it. Any thread.
+  static std::uint64_t unix_time();
 
   Loop& loop();
   asio::io_context& context();

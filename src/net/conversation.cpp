@@ -83,19 +83,27 @@ void Conversation::begin(Hello hello, Fulfilment<Result<Contact>> greeting) {
   hello.watch_only = membership_.watch_only;
   unsaid_ = std::move(hello);
   greeting_ = std::move(greeting);
-  if (role_ == Role::dialler) say_hello();
+  if (role_ == Role::dialler && link_->is_bound()) say_hello();
   tasks_.spawn(listen());
 }
 
 void Conversation::say_hello() {
   const Membership proven = unsaid_->watch_only ? as_watcher(membership_) : membership_;
   unsaid_->proof = prove_membership(proven, link_->binding(), role_, unsaid_->sender.id);
+  if (const Authority* authority = owner_.authority(); authority && !unsaid_->watch_only) {
+    unsaid_->badge = authority->badge(link_->binding(), role_, unsaid_->sender.id);
+  }
   link_->send(encode(*unsaid_), Priority::control);
   unsaid_.reset();
 }
 
 Task<> Conversation::listen() {
   bool going_on = true;
+  if (role_ == Role::dialler && unsaid_) {
+    const bool is_bound = co_await link_->bind();  // no deadline: tick() ends it
+    going_on = is_bound && !ended_;
+    if (going_on) say_hello();
+  }
   while (going_on) {
     auto frame = co_await link_->receive();  // no deadline: tick() ends a silent link
     going_on = frame && !ended_ && take(*std::move(frame));
@@ -118,6 +126,7 @@ bool Conversation::take_opening(ByteView frame) {
   if (!opening) return refuse(RefusalReason::not_a_member, network_version);
   if (const Refusal* refusal = std::get_if<Refusal>(&*opening)) {
     if (role_ == Role::dialler) refused_us_ = refusal->reason;
+    if (role_ == Role::dialler) owner_.heard_orders(refusal->orders);
     failure_ = explain(*refusal, link_->remote());
     return false;
   }
@@ -125,7 +134,8 @@ bool Conversation::take_opening(ByteView frame) {
 }
 
 bool Conversation::take_hello(const Hello& hello) {
-  const auto problem = judge(hello, membership_, link_->binding(), opposite(role_), link_->peer());
+  auto problem = judge(hello, membership_, link_->binding(), opposite(role_), link_->peer());
+  if (!problem) problem = check_badge(hello);
   if (problem) return refuse(*problem, hello.version);
   if (role_ == Role::dialler) {
     let_in(hello);
@@ -136,12 +146,28 @@ bool Conversation::take_hello(const Hello& hello) {
   return true;
 }
 
+// Orders count whoever brings them, and may remove the one who does.
+std::optional<RefusalReason> Conversation::check_badge(const Hello& hello) {
+  const Authority* const authority = owner_.authority();
+  if (authority == nullptr || hello.watch_only) return std::nullopt;
+  const bool has_true_orders = owner_.heard_orders(hello.badge.orders);
+  grant_ = authority->grant_of(hello, link_->binding(), opposite(role_));
+  if (!grant_ || !has_true_orders) return RefusalReason::not_invited;
+  if (const auto objection = authority->objection_to(*grant_)) return objection;
+  const bool both_train = !hello.observer && !membership_.observer;
+  if (both_train && hello.badge.rollback != authority->rollback())
+    return RefusalReason::rolled_back;
+  return std::nullopt;
+}
+
 // What comes meanwhile is read later.
 Task<bool> Conversation::answer_the_door() {
   const Hello hello = *std::exchange(at_the_door_, std::nullopt);
   const auto objection = co_await owner_.objection(hello.sender.id, hello.incarnation);
   if (ended_) co_return false;
   if (objection) co_return refuse(*objection, hello.version);
+  const auto removal = grant_ ? owner_.authority()->objection_to(*grant_) : std::nullopt;
+  if (removal) co_return refuse(*removal, hello.version);  // by an order that came meanwhile
   unsaid_->watch_only = hello.watch_only;
   say_hello();
   let_in(hello);
@@ -162,7 +188,9 @@ bool Conversation::refuse(RefusalReason reason, std::uint32_t their_version) {
   failure_ = explain(Refusal{reason, their_version}, link_->remote());
   if (role_ == Role::dialler) return false;
   greeting_deadline_ = loop_.now() + refusal_linger;
-  link_->send(encode(Refusal{reason}), Priority::control);
+  Refusal refusal{reason};
+  if (grant_) refusal.orders = owner_.authority()->signed_orders();
+  link_->send(encode(refusal), Priority::control);
   return true;
 }
 

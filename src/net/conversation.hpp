@@ -16,6 +16,7 @@
 #include "base/flat_map.hpp"
 #include "loop/task_group.hpp"
 #include "loop/waiting.hpp"
+#include "net/authority.hpp"
 #include "net/handshake.hpp"
 #include "net/link_table.hpp"
 #include "net/pulse.hpp"
@@ -37,6 +38,10 @@ class Conversation {
     virtual ~Owner() = default;
     // Why somebody is not let in who dialled and has proven that it is a member; nothing if it is.
     virtual Task<std::optional<RefusalReason>> objection(PeerId to, std::uint64_t incarnation) = 0;
+    // Null unless the run has an owner.
+    virtual const Authority* authority() const = 0;
+    // False if they are forged.
+    virtual bool heard_orders(ByteView orders) = 0;
     virtual void greeted(Conversation& with) = 0;  // the other side has proven that it is a member
     virtual void asked(Conversation& by, std::uint8_t protocol, std::uint32_t id,
                        Bytes question) = 0;
@@ -72,6 +77,8 @@ class Conversation {
   std::size_t backlog() const { return link_->backlog(); }
   bool is_greeted() const { return theirs_.has_value(); }
   const Hello& theirs() const { return *theirs_; }  // Requires: is_greeted().
+  // Of the other side, in a run that has an owner.
+  const std::optional<Grant>& grant() const { return grant_; }
   // The other side has dialled, and has proven only the watch secret.
   bool is_of_watcher() const { return role_ == Role::acceptor && theirs_ && theirs_->watch_only; }
   std::uint64_t our_dial_number() const { return our_dial_number_; }
@@ -136,6 +143,7 @@ class Conversation {
   bool take(Bytes frame);
   bool take_opening(ByteView frame);
   bool take_hello(const Hello& hello);
+  std::optional<RefusalReason> check_badge(const Hello& hello);
   Task<bool> answer_the_door();
   void let_in(const Hello& hello);
   bool take_frame(Bytes frame);
@@ -168,6 +176,7 @@ class Conversation {
   std::optional<Hello> unsaid_;       // our own, until it is sent
   std::optional<Hello> at_the_door_;  // theirs: they are a member, and not let in yet
   std::optional<Hello> theirs_;       // once they are
+  std::optional<Grant> grant_;
   bool refused_ = false;  // they are not let in, or talk nonsense: nothing more is heard
   std::optional<RefusalReason> refused_us_;
   std::optional<Error> failure_;  // why there is no greeting

@@ -12,6 +12,22 @@ bool same(const Digest& one, const Digest& other) {
   return difference == std::byte{0};
 }
 
+// Either side may have refused the other.
+const char* owners_objection(RefusalReason reason) {
+  switch (reason) {
+    case RefusalReason::not_invited:
+      return "the run's owner has not signed the invite of one of them: ask for a new invite";
+    case RefusalReason::removed:
+      return "the run's owner has removed one of them";
+    case RefusalReason::expired:
+      return "the invite of one of them has expired: check both clocks, or ask for a new invite";
+    case RefusalReason::rolled_back:
+      return "one of them has yet to follow a rollback";
+    default:
+      return nullptr;
+  }
+}
+
 }  // namespace
 
 Bytes watch_secret_of(ByteView secret) {
@@ -58,6 +74,10 @@ Error explain(const Refusal& refusal, const std::string& remote) {
   if (refusal.reason == RefusalReason::itself) {
     return Error(ErrorCode::invalid_argument,
                  remote + " is this peer's own address: give the address of another peer.");
+  }
+  if (const char* const cause = owners_objection(refusal.reason)) {
+    return Error(ErrorCode::refused,
+                 "This peer cannot work with the one at " + remote + ", because " + cause + ".");
   }
   if (refusal.reason == RefusalReason::wrong_version) {
     return Error(ErrorCode::incompatible, "The peer at " + remote + " uses protocol version " +

@@ -2,10 +2,27 @@
 // part.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
 #include "base/bytes.hpp"
 #include "moshpit/ids.hpp"
+#include "net/credentials.hpp"
 
 namespace moshpit {
+
+// Of a run that has an owner (authority.hpp).
+struct Ownership {
+  Bytes owner_key;                                // public
+  Bytes grant;                                    // this peer's, signed
+  std::shared_ptr<const Credentials> grant_keys;  // which all machines of one invite share
+  std::function<std::uint64_t()> unix_time;       // in seconds, for grants that expire
+  Bytes orders{};                                 // the latest that this machine has stored
+  std::string machine{};
+};
 
 struct Membership {
   RunId run;
@@ -14,6 +31,7 @@ struct Membership {
   bool observer = false;       // only watches: others do not count it
   bool helper = false;         // an observer that relays links (forwarder.hpp)
   bool watch_only = false;     // `secret` is watch_secret_of() the run's (handshake.hpp)
+  std::optional<Ownership> ownership{};
 };
 
 }  // namespace moshpit

@@ -23,6 +23,7 @@
 #include "loop/task.hpp"
 #include "loop/task_group.hpp"
 #include "moshpit/result.hpp"
+#include "net/authority.hpp"
 #include "net/credentials.hpp"
 #include "net/link_table.hpp"
 #include "net/membership.hpp"
@@ -50,6 +51,9 @@ enum class Protocol : std::uint8_t {
   sighting = 15,
   proximity = 16,
   extras = 17,
+  orders = 18,
+  roster = 19,
+  rollback = 20,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or
@@ -206,6 +210,16 @@ class Network {
   Duration shortest_round_trip(const PeerId& peer) const;
   // The median over all connected peers that were measured; 0 if none was.
   Duration usual_round_trip() const;
+
+  // --- in a run that has an owner ---
+  // Null in any other.
+  const Authority* authority() const;
+  // Newer orders go to all linked peers, and end the links of those whom they remove.
+  OrderNews hear_orders(ByteView signed_orders);
+  // Called after that, wherever the orders came from. It may be empty.
+  void on_orders(std::function<void()> listener);
+  // The linked trainers and helpers.
+  std::vector<RosterEntry> roster() const;
 
   struct Counters {
     std::uint64_t bytes_sent = 0;  // in frames of members, without the encryption's share

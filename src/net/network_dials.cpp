@@ -197,9 +197,7 @@ void Network::State::settle(const PeerId& peer, Result<void> outcome) {
   for (auto& caller : callers) caller.fulfil(outcome);
   for (Question& question : questions) {
     if (!outcome) question.answer.fulfil(outcome.error());
-    if (outcome && question.answer.wanted()) {
-      standing(peer)->ask(question.protocol, question.bytes, std::move(question.answer));
-    }
+    if (outcome && question.answer.wanted()) put_question(*standing(peer), std::move(question));
   }
 }
 

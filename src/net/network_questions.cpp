@@ -50,12 +50,18 @@ void Network::State::ask(const Contact& to, Protocol protocol, Bytes question,
     dial_to(to).questions.push_back({number, std::move(question), std::move(answer)});
     return;
   }
-  conversation->ask(number, std::move(question), std::move(answer));
+  put_question(*conversation, {number, std::move(question), std::move(answer)});
+}
+
+void Network::State::put_question(Conversation& to, Question question) {
+  if (!may_carry(to, question.protocol, question.bytes)) return question.answer.fulfil(Bytes());
+  to.ask(question.protocol, std::move(question.bytes), std::move(question.answer));
 }
 
 bool Network::State::tell(const PeerId& to, Protocol protocol, Frame message, Priority priority) {
   Conversation* conversation = standing(to);
-  if (!conversation) return false;
+  if (!conversation || !may_carry(*conversation, static_cast<std::uint8_t>(protocol), {}))
+    return false;
   conversation->tell(static_cast<std::uint8_t>(protocol), std::move(message), priority);
   return true;
 }
@@ -71,7 +77,8 @@ void Network::State::asked(Conversation& by, std::uint8_t protocol, std::uint32_
                            Bytes question) {
   Served* known = served(protocol);
   const bool watches = by.is_of_watcher();
-  if (!known || (watches && by.backlog() > unread_by_watcher_limit))
+  if (!known || !may_carry(by, protocol, question) ||
+      (watches && by.backlog() > unread_by_watcher_limit))
     return by.answer(protocol, id, {});
   Service& service = known->service;
   Task<Bytes> answering = watches ? service.answer_watcher(by.peer(), std::move(question))
@@ -93,8 +100,12 @@ Task<> Network::State::answer_self(Service& service, Bytes question,
 }
 
 void Network::State::told(Conversation& by, std::uint8_t protocol, Bytes message) {
-  Served* known = served(protocol);
-  if (known && !by.is_of_watcher()) known->service.hear(by.peer(), std::move(message));
+  if (by.is_of_watcher() || !may_carry(by, protocol, {})) return;
+  if (protocol == static_cast<std::uint8_t>(Protocol::orders) && !heard_orders(message)) {
+    ++counters_.links_refused;
+    return close(by.id());
+  }
+  if (Served* known = served(protocol)) known->service.hear(by.peer(), std::move(message));
 }
 
 void Network::State::measured(Conversation& with, Duration sample) {

@@ -36,6 +36,7 @@ Network::State::State(Loop& the_loop, Transport& transport, const Credentials& t
       credentials(the_credentials),
       transport_(transport),
       membership_(std::move(membership)),
+      authority_(membership_.ownership),
       incarnation_(the_loop.random().next()),
       advertised_(!membership_.outbound_only),
       any_ended_(the_loop),
@@ -208,6 +209,7 @@ void Network::State::greeted(Conversation& with) {
   const bool was_introduced = with.path() == Path::lan || with.path() == Path::punched;
   if (was_introduced && !with.theirs().observer) note_link(introduced_, peer, true);
   note_link(relayed_, peer, !is_direct(peer) && !with.theirs().observer);
+  if (authority_ && with.theirs().badge.orders != authority_->signed_orders()) send_orders(with);
   if (superfluous) conversations_.at(*superfluous)->say_farewell(leaving_);
   if (leaving_) retire_for_leaving();
   for (auto& [protocol, served] : services_) served.service.connected(peer);
@@ -323,6 +325,7 @@ Task<> Network::State::look_after_links() {
 
 void Network::State::tick(bool paused) {
   if (transport_.moved()) tell_whereabouts();
+  if (authority_) close_void_links();
   std::vector<LinkId> over;
   for (const auto& [link, conversation] : conversations_) {
     if (paused) conversation->excuse();

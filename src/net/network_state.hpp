@@ -68,6 +68,11 @@ class Network::State final : public Conversation::Owner {
   Duration patience(const PeerId& peer) const;
   Counters counters() const;
 
+  const Authority* authority() const override { return authority_ ? &*authority_ : nullptr; }
+  OrderNews hear_orders(ByteView orders);
+  void on_orders(std::function<void()> listener) { on_orders_ = std::move(listener); }
+  std::vector<RosterEntry> roster() const;
+
   Loop& loop;
   const Credentials& credentials;
 
@@ -92,6 +97,7 @@ class Network::State final : public Conversation::Owner {
   struct Reply;
 
   Task<std::optional<RefusalReason>> objection(PeerId to, std::uint64_t incarnation) override;
+  bool heard_orders(ByteView orders) override { return hear_orders(orders) != OrderNews::forged; }
   void greeted(Conversation& with) override;
   void asked(Conversation& by, std::uint8_t protocol, std::uint32_t id, Bytes question) override;
   void told(Conversation& by, std::uint8_t protocol, Bytes message) override;
@@ -130,9 +136,15 @@ class Network::State final : public Conversation::Owner {
   void admit_watcher(LinkId link);
   void note_silenced(const Hello& theirs);
   Served* served(std::uint8_t protocol);
+  void send_orders(Conversation& to);
+  void close_void_links();
+  static bool may_carry(const Conversation& link, std::uint8_t protocol, ByteView question);
+  void put_question(Conversation& to, Question question);
 
   Transport& transport_;
   const Membership membership_;
+  std::optional<Authority> authority_;
+  std::function<void()> on_orders_;
   const std::uint64_t incarnation_;
   bool advertised_;
   std::uint64_t dials_ = 0;

@@ -33,6 +33,10 @@ class Link {
 
   // Equal on both sides and different on every link: a proof of the run's secret is bound to it.
   virtual const Bytes& binding() const = 0;
+  // A tunnel has its binding only after an exchange of keys. bind() is false if that fails, and
+  // must not run beside receive(), which makes the exchange too.
+  virtual bool is_bound() const { return true; }
+  virtual Task<bool> bind() { co_return true; }
 
   // Where the other side was reached or came from, for a person to read.
   virtual std::string remote() const = 0;

@@ -1,5 +1,6 @@
 #include "net/tunnel_cipher.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -74,30 +75,42 @@ TunnelCipher::TunnelCipher(const Credentials& credentials, Bytes name, Role role
       secret_(secret),
       share_(key_share_of(secret)) {}
 
-Bytes TunnelCipher::statement_of(Role signer, const Digest& share) const {
+Bytes TunnelCipher::statement_of(Role signer) const {
+  const bool dials = role_ == Role::dialler;
   Bytes statement = name_;
   append_little_endian(statement, static_cast<std::uint8_t>(signer));
-  append(statement, share);
+  append(statement, dials ? share_ : *their_share_);
+  append(statement, dials ? *their_share_ : share_);
   return statement;
 }
 
 Bytes TunnelCipher::proof() const {
-  return encode(TunnelProof{credentials_.public_key(),
-                            credentials_.sign(statement_of(role_, share_)), share_});
+  return encode(
+      TunnelProof{credentials_.public_key(), credentials_.sign(statement_of(role_)), share_});
 }
 
-bool TunnelCipher::take_proof(ByteView frame, const PeerId& peer) {
-  const auto proof = decode_tunnel_proof(frame);
-  if (!proof || peer_id_of(proof->public_key) != peer) return false;
-  const Bytes statement = statement_of(opposite(role_), proof->key_share);
-  if (!credentials_.verify(proof->public_key, statement, proof->signature)) return false;
-  const auto common = common_secret(secret_, proof->key_share);
+std::optional<Bytes> TunnelCipher::take_handshake(ByteView frame, const PeerId& peer) {
+  if (role_ == Role::acceptor && !their_share_) {
+    if (frame.size() != sizeof(Digest)) return std::nullopt;
+    std::ranges::copy(frame, their_share_.emplace().begin());
+    return proof();
+  }
+  const auto theirs = decode_tunnel_proof(frame);
+  if (!theirs || peer_id_of(theirs->public_key) != peer) return std::nullopt;
+  if (role_ == Role::dialler) their_share_ = theirs->key_share;
+  const bool is_genuine =
+      their_share_ == theirs->key_share &&
+      credentials_.verify(theirs->public_key, statement_of(opposite(role_)), theirs->signature);
+  if (!is_genuine || !derive_keys()) return std::nullopt;
+  return role_ == Role::dialler ? proof() : Bytes();
+}
+
+bool TunnelCipher::derive_keys() {
+  const auto common = common_secret(secret_, *their_share_);
   if (!common) return false;
   OPENSSL_cleanse(secret_.data(), secret_.size());
-  const bool dials = role_ == Role::dialler;
-  Bytes transcript = statement_of(Role::dialler, dials ? share_ : proof->key_share);
-  append(transcript, dials ? proof->key_share : share_);
-  const Digest root = hmac_sha256(sha256(transcript), *common);
+  const Digest root = hmac_sha256(sha256(statement_of(Role::dialler)), *common);
+  binding_ = to_bytes(hmac_sha256(root, as_bytes("binding")));
   for (std::size_t lane = 0; lane < sealing_.size(); ++lane) {
     sealing_.at(lane) = lane_key(RecordKey::Use::seal, root, role_, lane);
     opening_.at(lane) = lane_key(RecordKey::Use::open, root, opposite(role_), lane);

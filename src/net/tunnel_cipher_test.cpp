@@ -1,5 +1,6 @@
 #include "net/tunnel_cipher.hpp"
 
+#include <functional>
 #include <gtest/gtest.h>
 
 #include "net/identity.hpp"
@@ -8,9 +9,21 @@ namespace moshpit {
 namespace {
 
 struct CipherPair {
-  CipherPair() {
-    EXPECT_TRUE(sender.take_proof(receiver.proof(), second.id()));
-    EXPECT_TRUE(receiver.take_proof(sender.proof(), first.id()));
+  // Whether both ends have their keys, if `change` alters the three frames of the handshake.
+  bool shake_hands(const std::function<void(int, Bytes&)>& change) {
+    std::optional<Bytes> frame = sender.opening();
+    for (int i = 0; i < 3 && frame; ++i) {
+      change(i, *frame);
+      frame = i == 1 ? sender.take_handshake(*frame, second.id())
+                     : receiver.take_handshake(*frame, first.id());
+    }
+    return frame && sender.is_ready() && receiver.is_ready();
+  }
+
+  explicit CipherPair(bool connects = true) {
+    if (connects) {
+      EXPECT_TRUE(shake_hands([](int, Bytes&) {}));
+    }
   }
   Bytes sealed(bool is_bulk) { return sender.seal(to_bytes("text"), is_bulk); }
 
@@ -21,15 +34,35 @@ struct CipherPair {
 };
 
 TEST(TunnelCipher, NoByteOfAProofOrAFrameCanChange) {
-  for (std::size_t i = 0; i < CipherPair().sender.proof().size(); ++i) {
+  for (std::size_t i = 0; i < 130; ++i) {
+    for (int changed = 0; changed < 3; ++changed) {
+      EXPECT_FALSE(CipherPair(false).shake_hands([&](int number, Bytes& frame) {
+        if (number == changed) frame[i % frame.size()] ^= std::byte{1};
+      })) << i;
+    }
     CipherPair pair;
-    Bytes proof = pair.sender.proof();
-    proof[i] ^= std::byte{1};
-    EXPECT_FALSE(pair.receiver.take_proof(proof, pair.first.id())) << i;
     Bytes frame = pair.sealed(true);
     frame[i % frame.size()] ^= std::byte{1};
     EXPECT_FALSE(pair.receiver.open(frame)) << i;
   }
+}
+
+// A helper that has recorded a tunnel opens it again, under the same name.
+TEST(TunnelCipher, ProofsAndTheBindingHoldForOnePairOfSharesOnly) {
+  CipherPair pair(false);
+  std::vector<Bytes> recorded;
+  ASSERT_TRUE(pair.shake_hands([&](int, Bytes& frame) { recorded.push_back(frame); }));
+  EXPECT_EQ(pair.sender.binding(), pair.receiver.binding());
+
+  TunnelCipher acceptor(pair.second, to_bytes("name"), Role::acceptor, sha256(as_bytes("fresh")));
+  const auto answer = acceptor.take_handshake(recorded[0], pair.first.id());
+  ASSERT_TRUE(answer);
+  EXPECT_FALSE(acceptor.take_handshake(recorded[2], pair.first.id()));
+
+  TunnelCipher dialler(pair.first, to_bytes("name"), Role::dialler,
+                       sha256(pair.first.public_key()));
+  ASSERT_TRUE(dialler.take_handshake(*answer, pair.second.id()));
+  EXPECT_NE(dialler.binding(), pair.sender.binding());
 }
 
 TEST(TunnelCipher, OnlyControlFramesMayOvertake) {

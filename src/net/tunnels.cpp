@@ -17,7 +17,7 @@ constexpr std::size_t relay_budget = std::size_t{4} << 20;
 constexpr std::size_t closed_tunnels_kept = 1024;
 
 Bytes tunnel_name(std::uint64_t number, const PeerId& self, const PeerId& peer, Role role) {
-  Bytes name = to_bytes("moshpit tunnel, version 2:");
+  Bytes name = to_bytes("moshpit tunnel, version 3:");
   append_little_endian(name, number);
   append(name, (role == Role::dialler ? self : peer).bytes);
   append(name, (role == Role::dialler ? peer : self).bytes);
@@ -33,13 +33,12 @@ class Tunnels::End final : public Link {
       : owner_(&owner),
         loop_(owner.network_.loop()),
         key_(std::move(key)),
-        binding_(tunnel_name(key_.second, owner.network_.id(), key_.first, role)),
-        cipher_(owner.network_.credentials(), binding_, role,
-                owner.network_.transport().new_secret()),
+        name_(tunnel_name(key_.second, owner.network_.id(), key_.first, role)),
+        cipher_(owner.network_.credentials(), name_, role, owner.network_.transport().new_secret()),
         arrived_(loop_),
         moved_(loop_) {
     for (const PeerId& helper : owner.helpers_) tunnel_.route_up(helper);
-    tunnel_.send(cipher_.proof(), false);
+    if (role == Role::dialler) tunnel_.send(cipher_.opening(), false);
   }
   End(const End&) = delete;
   End& operator=(const End&) = delete;
@@ -72,7 +71,8 @@ class Tunnels::End final : public Link {
 
   const Tunnel& tunnel() const { return tunnel_; }
   const PeerId& peer() const override { return key_.first; }
-  const Bytes& binding() const override { return binding_; }
+  const Bytes& binding() const override { return is_bound() ? cipher_.binding() : name_; }
+  bool is_bound() const override { return cipher_.is_ready(); }
   std::string remote() const override { return "a helper"; }
   Path path() const override { return Path::relayed; }
   void set_frame_limit(std::size_t bytes) override { frame_limit_ = bytes; }
@@ -87,17 +87,23 @@ class Tunnels::End final : public Link {
     flush();
   }
 
-  Task<std::optional<Bytes>> receive() override {
-    while (owner_ != nullptr) {
-      auto frame = tunnel_.next_frame();
-      if (frame && frame->size() > frame_limit_ + SealedFrame::overhead) break;
-      if (frame && cipher_.is_ready()) co_return opened(*std::move(frame));
-      if (frame ? !take_proof(*frame) : has_ended_) break;
-      if (frame) continue;
-      arrived_.reset();
-      co_await arrived_.wait();  // no deadline: the conversation ends a silent link
+  Task<bool> bind() override {
+    flush();
+    while (!is_bound()) {
+      const auto frame = co_await next_frame();
+      if (!frame || !take_handshake(*frame)) co_return false;
     }
-    co_return std::nullopt;
+    co_return true;
+  }
+
+  Task<std::optional<Bytes>> receive() override {
+    if (!is_bound()) {
+      const bool has_keys = co_await bind();
+      if (!has_keys) co_return std::nullopt;
+    }
+    auto frame = co_await next_frame();
+    if (!frame) co_return std::nullopt;
+    co_return opened(*std::move(frame));
   }
 
   Task<bool> drained(std::size_t bytes, Time deadline) override {
@@ -109,10 +115,23 @@ class Tunnels::End final : public Link {
   }
 
  private:
-  bool take_proof(ByteView frame) {
-    if (!cipher_.take_proof(frame, peer())) owner_->has_seen_damage_ = true;
+  Task<std::optional<Bytes>> next_frame() {
+    while (owner_ != nullptr) {
+      auto frame = tunnel_.next_frame();
+      if (frame && frame->size() > frame_limit_ + SealedFrame::overhead) break;
+      if (frame || has_ended_) co_return frame;
+      arrived_.reset();
+      co_await arrived_.wait();  // no deadline: the conversation ends a silent link
+    }
+    co_return std::nullopt;
+  }
+
+  bool take_handshake(ByteView frame) {
+    const auto reply = cipher_.take_handshake(frame, peer());
+    if (!reply) owner_->has_seen_damage_ = true;
+    if (reply && !reply->empty()) tunnel_.send(*reply, false);
     flush();
-    return cipher_.is_ready();
+    return reply.has_value();
   }
 
   std::optional<Bytes> opened(Bytes frame) {
@@ -146,7 +165,7 @@ class Tunnels::End final : public Link {
   Tunnels* owner_;
   Loop& loop_;
   Key key_;
-  Bytes binding_;
+  Bytes name_;
   TunnelCipher cipher_;
   std::deque<std::pair<Bytes, bool>> unsealed_;  // until the other end has proved its key
   Tunnel tunnel_;

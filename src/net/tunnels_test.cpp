@@ -209,19 +209,28 @@ TEST_F(ThroughAHelper, AHelperCannotOpenATunnelInAnotherPeersName) {
   named.connect_to(world.host(0).address());
   run_for(1s);
   bool closed = false;
-  world.on_delivery([&closed](Time, const sim::Host&, const sim::Host&, ByteView frame) {
-    const auto header = decode_relay_header(payload_of(frame));
+  Bytes answer;
+  world.on_delivery([&](Time, const sim::Host&, const sim::Host&, ByteView frame) {
+    const ByteView packet = payload_of(frame);
+    const auto header = decode_relay_header(packet);
     closed = closed || (header && header->kind == RelayKind::close);
+    if (header && header->kind == RelayKind::control && header->control == 0)
+      answer = to_bytes(packet.first(packet.size() - relay_header_size));
   });
   const auto is_refused = [&](const Credentials& signer, std::uint64_t tunnel) {
-    Bytes statement = to_bytes("moshpit tunnel, version 2:");
-    append_little_endian(statement, tunnel);
-    append(statement, named.network.id().bytes);
-    append(statement, victim.network.id().bytes);
-    Bytes packet = TunnelCipher(signer, statement, Role::dialler, sha256(statement)).proof();
-    append_relay_header(packet, {RelayKind::control, named.network.id(), tunnel, 0, 0, 0, true});
-    helper->network.tell(victim.network.id(), Protocol::relay, packet, Priority::control);
-    run_for(1s);
+    const auto send = [&](Bytes packet, std::uint64_t segment) {
+      append_relay_header(packet,
+                          {RelayKind::control, named.network.id(), tunnel, segment, 0, 0, true});
+      helper->network.tell(victim.network.id(), Protocol::relay, packet, Priority::control);
+      run_for(1s);
+    };
+    Bytes name = to_bytes("moshpit tunnel, version 3:");
+    append_little_endian(name, tunnel);
+    append(name, named.network.id().bytes);
+    append(name, victim.network.id().bytes);
+    TunnelCipher cipher(signer, name, Role::dialler, sha256(name));
+    send(cipher.opening(), 0);
+    send(cipher.take_handshake(answer, victim.network.id()).value(), 1);
     return closed;
   };
   EXPECT_FALSE(is_refused(named.network.credentials(), 1));

@@ -13,6 +13,7 @@
 #include "net/own_host.hpp"
 #include "peer/option_checks.hpp"
 #include "peer/partition_reports.hpp"
+#include "peer/personal_invite.hpp"
 #include "peer/step_polling.hpp"
 
 namespace moshpit {
@@ -68,6 +69,14 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
   if (auto problem = check_name(options.site, "site")) return *std::move(problem);
   auto identity = open_identity(options.identity);
   if (!identity) return identity.error();
+  const std::string name = options.name.empty() ? host_name() : options.name;
+  const auto folder = typed_path(options.orders_folder);
+  if (!folder) return folder.error();
+  OrderStore store(invite.run, *folder);
+  auto membership = membership_from(invite, store, name);
+  if (!membership) return membership.error();
+  membership->outbound_only = options.outbound_only;
+  membership->observer = options.observer;
   auto listen = listening_address(options);
   if (!listen) return listen.error();
   auto advertised = advertised_address(options, *listen);
@@ -81,12 +90,11 @@ Result<std::unique_ptr<Peer::Door>> Peer::Door::open(PeerOptions options,
   if (*advertised) door->transport_->advertise(**std::move(advertised));
 
   Loop& loop = door->loop_.loop();
-  Membership membership{invite.run, invite.secret, options.outbound_only, options.observer};
-  membership.watch_only = invite.watch_only;
-  door->participant_.emplace(loop, *door->transport_, door->identity_, std::move(membership));
-  door->participant_->set_name(options.name.empty() ? host_name() : options.name);
+  door->participant_.emplace(loop, *door->transport_, door->identity_, *std::move(membership));
+  door->participant_->set_name(name);
   door->participant_->set_site(options.site);
   door->tasks_.emplace(loop);
+  if (invite.personal) door->follow_orders(std::move(store));
   door->thread_ = std::thread([&real = door->loop_] { real.run(); });
   return door;
 } catch (const std::system_error& refusal) {  // of the system, by way of the libraries
@@ -97,8 +105,10 @@ Peer::Door::~Door() {
   if (!thread_.joinable()) return;
   hashing_ = {};
   leave();
+  leaver_ = {};
   loop_.post([this] {
     tasks_.reset();
+    keeper_.reset();
     participant_.reset();
     transport_.reset();
   });
@@ -204,6 +214,7 @@ void Peer::Door::leave() {
   if (is_a_copy()) return;
   const std::lock_guard turn(leaving_);
   if (has_left_.exchange(true)) return;
+  owner_.close();
   Reply<bool> reply(false);
   auto parted = reply.result();
   loop_.post([&] {

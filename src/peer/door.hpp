@@ -23,6 +23,8 @@
 #include "net/tcp_transport.hpp"
 #include "peer/bell.hpp"
 #include "peer/notice_board.hpp"
+#include "peer/order_keeper.hpp"
+#include "peer/owner_board.hpp"
 #include "peer/participant.hpp"
 #include "peer/rendezvous.hpp"
 #include "peer/step_handle.hpp"
@@ -95,6 +97,7 @@ class Peer::Door {
   std::uint64_t newest_step() const { return newest_step_; }
   Bell& step_bell() { return step_bell_; }
   NoticeBoard& notices() { return notices_; }
+  const OwnerBoard& owner() const { return owner_; }
   const PeerId& id() const { return identity_.id(); }
   const RunId& run_id() const { return access_.run; }
   const Invite& access() const { return access_; }
@@ -134,6 +137,13 @@ class Peer::Door {
   void begin_rendezvous(const Invite& invite, const Arrival& arrival, const PeerOptions& options);
   Task<> run_step(StepRequest request, StepPromise promise);
   Task<> mirror_clock();
+  // These five run on the loop (door_orders.cpp).
+  void follow_orders(OrderStore store);
+  Task<> watch_expiry();
+  void post_orders();
+  void leave_soon();
+  Task<> fetch_rollback();
+  std::optional<Error> reason_not_to_wait(const PeerOptions& options) const;
   bool start_hashing_on_demand();
   void defer(RunState state);
   void hash_on_demand(const std::stop_token& stop);
@@ -151,6 +161,7 @@ class Peer::Door {
   bool missed_meeting_port_ = false;  // because another process had it
   std::mutex downloading_;
   NoticeBoard notices_;
+  OwnerBoard owner_;
   Bell step_bell_;
   std::atomic<std::uint64_t> newest_step_{0};
   std::atomic<std::uint32_t> steps_under_way_{0};
@@ -159,9 +170,12 @@ class Peer::Door {
   // These live on the loop's thread and are destroyed there, the last first.
   std::unique_ptr<TcpTransport> transport_;
   std::optional<Participant> participant_;
+  std::optional<OrderKeeper> keeper_;
+  bool has_fetched_rollback_ = false;
   std::optional<Rendezvous> rendezvous_;
   std::optional<TaskGroup> tasks_;
   std::thread thread_;
+  std::jthread leaver_;  // the loop starts it, and only before leave()
   std::mutex offering_;
   // What hash_on_demand() has to do.
   struct Demand {

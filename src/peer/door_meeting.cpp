@@ -53,7 +53,22 @@ void Peer::Door::begin_rendezvous(const Invite& invite, const Arrival& arrival,
       if (!is_known && reach_of(address.host) != Reach::machine) transport_->advertise(address);
     };
   }
-  call([&](Participant& participant) { rendezvous_.emplace(participant, std::move(chosen)); });
+  const bool lacks_rollback = arrival.plan && owner_.status().rollback > arrival.rollback;
+  chosen.may_start = !lacks_rollback;
+  call([&](Participant& participant) {
+    if (has_left_) return;
+    rendezvous_.emplace(participant, std::move(chosen));
+    if (lacks_rollback) tasks_->spawn(fetch_rollback());
+  });
+}
+
+std::optional<Error> Peer::Door::reason_not_to_wait(const PeerOptions& options) const {
+  OwnerStatus status = owner_.status();
+  if (status.dismissal || !status.is_stopped || options.observer)
+    return std::move(status.dismissal);
+  return Error(ErrorCode::refused,
+               "The owner has stopped this run. Start this machine again after 'moshpit continue'.",
+               ErrorCause::dismissed);
 }
 
 Result<Peer> Peer::Door::meet(const Invite& invite, const Arrival& arrival,
@@ -68,12 +83,15 @@ Result<Peer> Peer::Door::meet(const Invite& invite, const Arrival& arrival,
       auto fresh = open_to_meet(invite, options);
       if (!fresh) return fresh.error();
       door = *std::move(fresh);
+      const bool is_outdated = door->owner_.status().rollback > arrival.rollback;
+      if (is_outdated && arrival.checkpoint_step > 0) return rolled_back_error();
       door->begin_rendezvous(invite, arrival, options);
       opened = RealLoop::since_boot();
     }
     const auto status = door->run(Rendezvous::Status(), [&door](Participant&, Time now) {
       return door->rendezvous_->await_status(now + between_calls);
     });
+    if (auto reason = door->reason_not_to_wait(options)) return *std::move(reason);
     if (status.outcome && !*status.outcome) return status.outcome->error();
     if (status.outcome) {
       door->member(status.started_the_run);

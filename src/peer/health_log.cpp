@@ -1,6 +1,7 @@
 #include "peer/health_log.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <map>
 
@@ -83,6 +84,16 @@ void HealthLog::checkpoint_saved(std::uint64_t step, Time now) {
   checkpoint_step_ = step;
 }
 
+void HealthLog::note_loss(double loss, Time now) {
+  constexpr double seconds_remembered = 10;
+  if (loss == 0 || !std::isfinite(loss)) return;
+  const double since = loss_count_ > 0 ? seconds(now - loss_time_) : 0;
+  const double kept = std::exp(-since / seconds_remembered);
+  loss_sum_ = kept * loss_sum_ + loss;
+  loss_count_ = kept * loss_count_ + 1;
+  loss_time_ = now;
+}
+
 PeerHealth HealthLog::health(Time now) const {
   PeerHealth health;
   health.total = total_;
@@ -104,6 +115,7 @@ PeerHealth HealthLog::health(Time now) const {
   health.checkpoint_step = checkpoint_step_;
   health.cadence = cadence_;
   health.position = position_;
+  health.usual_loss = loss_count_ > 0 ? loss_sum_ / loss_count_ : 0;
   return health;
 }
 

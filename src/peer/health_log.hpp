@@ -17,6 +17,7 @@ class HealthLog {
   // `has_company`: another trainer is connected.
   void step_ended(const StepOutcome& outcome, bool has_company);
   void checkpoint_saved(std::uint64_t step, Time now);
+  void note_loss(double loss, Time now);
 
   // Without the name, the activity and what the network knows.
   PeerHealth health(Time now) const;
@@ -37,6 +38,9 @@ class HealthLog {
   std::uint64_t checkpoint_step_ = 0;
   std::optional<Cadence> cadence_;
   std::uint64_t position_ = 0;
+  double loss_sum_ = 0;  // both fade with time, so that slow peers forget as soon as fast ones
+  double loss_count_ = 0;
+  Time loss_time_{};
 };
 
 }  // namespace moshpit

@@ -15,6 +15,8 @@
 #include "net/tcp_transport.hpp"
 #include "peer/listening.hpp"
 #include "peer/option_checks.hpp"
+#include "peer/order_keeper.hpp"
+#include "peer/personal_invite.hpp"
 
 namespace moshpit {
 
@@ -56,20 +58,25 @@ struct Helper::Parts {
   RealLoop loop;
   Identity identity = Identity::ephemeral();
   Bandwidth bandwidth;
-  // These two live on the loop's thread.
+  // These three live on the loop's thread.
   std::unique_ptr<TcpTransport> transport;
   std::optional<HelperPeer> peer;
+  std::optional<OrderKeeper> keeper;
   std::thread thread;
 };
 
 Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite,
                                               const PeerOptions& options) try {
-  if (const auto allowed = check_full_access(invite); !allowed) return allowed.error();
+  if (invite.watch_only) return check_full_access(invite).error();
   if (const auto usable = Identity::check_system(); !usable) return usable.error();
   auto parts = std::make_unique<Parts>(options.bandwidth);
   if (const auto listens = parts->listen_for(invite, options); !listens) return listens.error();
   HelperPeer::Options chosen{invite.run, invite.secret, {}};
   chosen.name = options.name.empty() ? host_name() : options.name;
+  OrderStore store(invite.run, "");
+  const auto membership = membership_from(invite, store, chosen.name);
+  if (!membership) return membership.error();
+  chosen.ownership = membership->ownership;
   for (const std::string& text : invite.addresses) {
     const auto address = Address::parse(text);
     if (!address) return address.error();
@@ -77,6 +84,7 @@ Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite,
   }
   if (options.advertise.empty()) chosen.is_reached_at = std::bind_front(&Parts::advertise, &*parts);
   parts->peer.emplace(parts->loop.loop(), *parts->transport, parts->identity, std::move(chosen));
+  if (invite.personal) parts->keeper.emplace(parts->peer->network(), std::move(store));
   parts->thread = std::thread([&loop = parts->loop] { loop.run(); });
   return std::unique_ptr<Helper>(new Helper(std::move(parts)));
 } catch (const std::system_error& refusal) {
@@ -89,6 +97,7 @@ Helper::Helper(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 // It hangs up without a farewell: its peers then turn to other helpers at once.
 Helper::~Helper() {
   parts_->loop.post([&parts = *parts_] {
+    parts.keeper.reset();
     parts.peer.reset();
     parts.transport.reset();
   });

@@ -45,7 +45,11 @@ HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& cred
                        Options options)
     : options_(std::move(options)),
       network_(loop, transport, credentials,
-               {.run = options_.run, .secret = options_.secret, .observer = true, .helper = true}),
+               {.run = options_.run,
+                .secret = options_.secret,
+                .observer = true,
+                .helper = true,
+                .ownership = options_.ownership}),
       dial_back_(network_),
       directory_(network_),
       forwarder_(network_),
@@ -63,6 +67,7 @@ HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& cred
 
 HelperStatus HelperPeer::status() const {
   HelperStatus status{.bytes_relayed = forwarder_.bytes_forwarded()};
+  if (network_.authority()) status.dismissal = network_.authority()->dismissal(true);
   for (const Address& address : network_.self().addresses) {
     status.addresses.push_back(address.text());
   }

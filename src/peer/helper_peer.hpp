@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,8 @@ struct HelperStatus {
   std::size_t trainers = 0;  // with a link to it
   std::size_t outbound_only = 0;
   std::uint64_t bytes_relayed = 0;
-  std::string problem{};  // why it is of no use, and the fix; empty if nothing is known
+  std::string problem{};             // why it is of no use, and the fix; empty if nothing is known
+  std::optional<Error> dismissal{};  // by the run's owner
 };
 
 class HelperPeer {
@@ -38,6 +40,7 @@ class HelperPeer {
     // Called when this peer turns out to be the one at such an address.
     std::function<void(const Address&)> is_reached_at{};
     std::string name{};  // for the page
+    std::optional<Ownership> ownership{};
   };
 
   HelperPeer(Loop& loop, Transport& transport, const Credentials& credentials, Options options);

@@ -1,12 +1,16 @@
 #include "moshpit/invite.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "base/address.hpp"
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "moshpit/meeting.hpp"
+#include "net/authority.hpp"
 #include "net/handshake.hpp"
 #include "peer/pasted_invite.hpp"
+#include "peer/personal_invite.hpp"
 #include "peer/premade_invite.hpp"
 
 namespace moshpit {
@@ -15,8 +19,9 @@ namespace {
 constexpr std::string_view prefix = "moshpit1:";
 constexpr std::string_view premade_prefix = "moshpit2:";  // its secret determines the run id
 constexpr std::string_view watch_only_prefix = "moshpit3:";
-constexpr std::size_t longest_address = 255;  // one byte tells its length
-constexpr std::size_t checksum_size = 4;      // against typing and half a copy, not against malice
+constexpr std::string_view extended_prefix = "moshpit4:";  // pre-made, with more fields
+constexpr std::size_t longest_address = 255;               // one byte tells its length
+constexpr std::size_t checksum_size = 4;  // against typing and half a copy, not against malice
 
 // The first byte of a watch-only invite is the version of the invite that it was derived from.
 constexpr std::byte origin_plain{1};
@@ -72,8 +77,32 @@ class Reader {
   ByteView rest_;
 };
 
+// The default mode, the grant's length, and unless that is 0 the personal part.
+void write_extension(const Invite& invite, Bytes& payload) {
+  payload.push_back(static_cast<std::byte>(invite.default_mode.value_or(TrainingMode::automatic)));
+  const PersonalPart part = invite.personal.value_or(PersonalPart());
+  payload.push_back(static_cast<std::byte>(part.grant.size()));
+  for (const Bytes* field : {&part.owner_key, &part.private_key, &part.grant}) {
+    append(payload, *field);
+  }
+}
+
+bool read_extension(Reader& reader, Invite& invite) {
+  const auto head = reader.take(2);
+  if (!head || head->front() > static_cast<std::byte>(TrainingMode::automatic)) return false;
+  invite.default_mode = static_cast<TrainingMode>(head->front());
+  if (head->back() == std::byte{0}) return true;
+  const auto owner_key = reader.take(signing_key_size);
+  const auto private_key = reader.take(signing_key_size);
+  const auto grant = reader.take(std::to_integer<std::size_t>(head->back()));
+  if (!owner_key || !private_key || !grant || !decode_signed_grant(*grant)) return false;
+  invite.personal = {to_bytes(*owner_key), to_bytes(*private_key), to_bytes(*grant)};
+  invite.run = owned_run_id(*owner_key);
+  return true;
+}
+
 std::optional<Invite> read_payload(ByteView payload, std::string_view version) {
-  const bool premade = version == premade_prefix;
+  const bool premade = version == premade_prefix || version == extended_prefix;
   const bool watch_only = version == watch_only_prefix;
   Reader reader(payload);
   const auto origin = reader.take(watch_only ? 1 : 0);
@@ -87,6 +116,7 @@ std::optional<Invite> read_payload(ByteView payload, std::string_view version) {
   std::copy(run->begin(), run->end(), invite.run.bytes.begin());
   invite.secret = to_bytes(*secret);
   if (premade) invite.run = premade_run_id(invite.secret);
+  if (version == extended_prefix && !read_extension(reader, invite)) return std::nullopt;
   while (!reader.empty()) {
     const auto size = reader.take(1);
     const auto text = reader.take(std::to_integer<std::size_t>((*size)[0]));
@@ -100,17 +130,20 @@ std::optional<Invite> read_payload(ByteView payload, std::string_view version) {
 Error not_an_invite() {
   return Error(ErrorCode::invalid_argument,
                "The invite is incomplete or invalid: copy the whole string that begins with "
-               "'moshpit1:', 'moshpit2:' or 'moshpit3:'. Any peer of the run can print it.");
+               "'moshpit1:', 'moshpit2:', 'moshpit3:' or 'moshpit4:'. Any peer of the run can "
+               "print it, or its owner if it has one.");
 }
 
 }  // namespace
 
 std::string Invite::text() const {
-  const bool premade = !watch_only && run == premade_run_id(secret);
+  const bool premade = !watch_only && is_premade(*this);
+  const bool is_extended = premade && (default_mode || personal);
   Bytes payload;
   if (watch_only) payload.push_back(from_premade ? origin_premade : origin_plain);
   if (!premade) append(payload, run.bytes);
   append(payload, secret);
+  if (is_extended) write_extension(*this, payload);
   std::size_t written = 0;
   for (const std::string& address : addresses) {
     if (written == most_addresses || address.size() > longest_address) continue;
@@ -120,19 +153,38 @@ std::string Invite::text() const {
   }
   const Digest digest = sha256(payload);
   append(payload, checksum_of(digest));
-  const std::string_view full_prefix = premade ? premade_prefix : prefix;
+  const std::string_view full_prefix = is_extended ? extended_prefix
+                                       : premade   ? premade_prefix
+                                                   : prefix;
   return std::string(watch_only ? watch_only_prefix : full_prefix) + to_base64(payload);
+}
+
+bool is_premade(const Invite& invite) {
+  if (invite.watch_only) return invite.from_premade;
+  return invite.personal || invite.run == premade_run_id(invite.secret);
+}
+
+bool is_for_helper(const Invite& invite) {
+  const auto grant = invite.personal ? decode_signed_grant(invite.personal->grant) : std::nullopt;
+  return grant && grant->role == GrantRole::helper;
 }
 
 Invite watch_only_invite(Invite invite) {
   if (invite.watch_only) return invite;
+  invite.from_premade = is_premade(invite);
   invite.watch_only = true;
-  invite.from_premade = invite.run == premade_run_id(invite.secret);
+  invite.default_mode.reset();
+  invite.personal.reset();
   invite.secret = watch_secret_of(invite.secret);
   return invite;
 }
 
 Result<void> check_full_access(const Invite& invite) {
+  if (is_for_helper(invite)) {
+    return Error(ErrorCode::invalid_argument,
+                 "This invite only relays: it works with 'moshpit helper' and 'doctor', but cannot "
+                 "train or download the model. Ask the run's owner for a member's invite.");
+  }
   if (!invite.watch_only) return {};
   return Error(ErrorCode::invalid_argument,
                "This invite is watch-only: it works with 'moshpit status', 'watch' and 'doctor', "
@@ -143,9 +195,8 @@ namespace {
 
 Result<Invite> parse_exactly(std::string_view text) {
   const std::string_view version = text.substr(0, prefix.size());
-  if (version != prefix && version != premade_prefix && version != watch_only_prefix) {
-    return not_an_invite();
-  }
+  constexpr std::array versions{prefix, premade_prefix, watch_only_prefix, extended_prefix};
+  if (std::ranges::count(versions, version) == 0) return not_an_invite();
   const auto bytes = from_base64(text.substr(prefix.size()));
   if (!bytes || bytes->size() < checksum_size) return not_an_invite();
   const ByteView payload = ByteView(*bytes).first(bytes->size() - checksum_size);
@@ -173,6 +224,10 @@ Result<Invite> Invite::parse(std::string_view text) {
     if (found && (found->run != invite->run || found->secret != invite->secret)) {
       return Error(ErrorCode::invalid_argument,
                    "The text contains the invites of several runs: pass only one of them.");
+    }
+    if (found && found->personal != invite->personal) {
+      return Error(ErrorCode::invalid_argument,
+                   "The text contains the invites of several members: pass only your own.");
     }
     found = *std::move(invite);
   }

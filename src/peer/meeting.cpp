@@ -88,10 +88,6 @@ Result<Invite> new_invite(const std::vector<std::string>& meeting_points) {
   return invite;
 }
 
-bool is_premade(const Invite& invite) {
-  return invite.watch_only ? invite.from_premade : invite.run == premade_run_id(invite.secret);
-}
-
 Result<Peer> meet(const Invite& invite, const Arrival& arrival, const PeerOptions& options,
                   const WhileWaiting& while_waiting) {
   if (arrival.plan) {

@@ -135,6 +135,10 @@ PeerHealth MemberProgress::health() const {
   health.site = site_;
   averages_.add_to(health, now);
   health.time_use = time_use_;
+  health.optimizer_settings = optimizer_settings_;
+  health.batch_size = batch_size_;
+  const Authority* const authority = network_.authority();
+  health.is_paused = authority != nullptr && authority->orders().command == RunCommand::pause;
   health.activity = activity_;
   if (activity_ != Activity::training) health.activity_time = now - activity_began_;
   if (explain_ && health.activity_time >= worth_explaining) health.waiting_for = explain_();
@@ -208,6 +212,7 @@ void MemberProgress::publish(std::uint64_t local_steps, double loss) {
   published_ = true;
   progress_.local_steps = local_steps;
   progress_.loss = loss;
+  log_.note_loss(loss, network_.loop().now());
   if (!board_) news_.set();  // peers of a collective run tell one another often enough
 }
 

@@ -44,6 +44,9 @@ class MemberProgress {
   void step_ended(const StepOutcome& outcome);
   void note_checkpoint(std::uint64_t step);
   void note_time_use(const TimeUse& use) { time_use_ = use; }
+  void note_optimizer_settings(std::string settings) { optimizer_settings_ = std::move(settings); }
+  const std::string& optimizer_settings() const { return optimizer_settings_; }
+  void note_batch_size(double samples) { batch_size_ = samples; }
   // What this peer does from now on. `explain` gives the details whenever a record is made.
   void turn_to(Activity activity, std::function<std::string()> explain = {});
 
@@ -93,6 +96,8 @@ class MemberProgress {
   std::string name_;
   std::string site_;
   TimeUse time_use_;
+  std::string optimizer_settings_;
+  double batch_size_ = 0;
   HealthLog log_;
   AverageLog averages_;
   Activity activity_ = Activity::training;

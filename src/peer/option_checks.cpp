@@ -7,6 +7,7 @@
 #include "base/typed_text.hpp"
 #include "net/listen_address.hpp"
 #include "peer/listening.hpp"
+#include "peer/personal_invite.hpp"
 
 namespace moshpit {
 namespace {
@@ -58,6 +59,7 @@ Result<std::optional<Address>> advertised_address(const PeerOptions& options,
 }
 
 std::optional<Error> fit_to_invite(PeerOptions& options, const Invite& invite) {
+  if (is_for_helper(invite)) return check_full_access(invite).error();
   if (!invite.watch_only) return std::nullopt;
   if (!options.observer) return check_full_access(invite).error();
   options.outbound_only = true;

@@ -90,6 +90,10 @@ class Participant {
   void publish(std::uint64_t local_steps, double loss) { progress_->publish(local_steps, loss); }
   void note_data(std::uint64_t digest) { progress_->note_data(digest); }
   void note_checkpoint(std::uint64_t step) { progress_->note_checkpoint(step); }
+  void note_optimizer_settings(std::string text) {
+    progress_->note_optimizer_settings(std::move(text));
+  }
+  void note_batch_size(double samples) { progress_->note_batch_size(samples); }
   void note_time_use(const TimeUse& use) { progress_->note_time_use(use); }
   void note_work(double samples, double samples_per_second) {
     progress_->note_work(samples, samples_per_second);

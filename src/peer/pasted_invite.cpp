@@ -7,8 +7,8 @@
 namespace moshpit {
 namespace {
 
-// An invite with five addresses of 255 bytes has 1,785 characters.
-constexpr std::size_t longest_invite = 2048;
+// A personal invite with five addresses of 255 bytes has up to 2,100 characters.
+constexpr std::size_t longest_invite = 2560;
 
 // The characters that an invite can contain, and whether others were dropped before each.
 struct InviteLetters {

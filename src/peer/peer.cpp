@@ -154,6 +154,10 @@ Result<Peer> Peer::join_run(const Invite& invite, std::string model, std::uint64
 void Peer::leave() { door_->leave(); }
 bool Peer::has_left() const { return door_->has_left(); }
 
+OwnerStatus Peer::owner_status() const { return door_->owner().status(); }
+bool Peer::wait_while_paused(Duration timeout) const {
+  return door_->owner().wait_while_paused(timeout);
+}
 const PeerId& Peer::id() const { return door_->id(); }
 const RunId& Peer::run() const { return door_->run_id(); }
 const RunPlan& Peer::plan() const { return door_->plan(); }
@@ -217,6 +221,14 @@ void Peer::publish_checkpoint(std::uint64_t step) {
 
 void Peer::publish_time_use(const TimeUse& use) {
   door_->tell([=](Participant& participant) { participant.note_time_use(use); });
+}
+
+void Peer::publish_optimizer_settings(std::string settings) {
+  door_->tell([own = std::move(settings)](Participant& one) { one.note_optimizer_settings(own); });
+}
+
+void Peer::publish_batch_size(double samples) {
+  door_->tell([=](Participant& participant) { participant.note_batch_size(samples); });
 }
 
 Result<void> Peer::post_bulletin(std::string bytes) {

@@ -35,7 +35,7 @@ Rendezvous::Rendezvous(Participant& participant, Options options)
       finished_(network_.loop()),
       tasks_(network_.loop()) {
   const Arrival& arrival = options_.arrival;
-  if (arrival.plan && !options_.observer) {
+  if (arrival.plan && !options_.observer && options_.may_start) {
     own_.role = VisitorRole::candidate;
     own_.checkpoint_step = arrival.checkpoint_step;
     own_.plan_digest = plan_digest(*arrival.plan, arrival.adopted_settings);
@@ -52,6 +52,11 @@ Rendezvous::Status Rendezvous::status() const {
   status.nobody_answers = seeker_.are_all_down();
   status.waiting_for = seeker_.explain();
   if (!seeker_.members().empty()) status.waiting_for += join_failure_;
+  if (!options_.may_start && !has_found_run() && !status.waiting_for.empty()) {
+    status.waiting_for +=
+        " The run was rolled back, so only a machine with that checkpoint or a later one can start "
+        "it. If there is none, the owner must repeat 'moshpit rollback'.";
+  }
   return status;
 }
 

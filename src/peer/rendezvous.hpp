@@ -29,6 +29,7 @@ class Rendezvous final : public Service {
     bool observer = false;  // it never starts the run, and does not keep it alive
     // Called when this peer turns out to be the meeting point at this address.
     std::function<void(const Address&)> is_reached_at{};
+    bool may_start = true;  // false: it lacks the checkpoint that the run was rolled back to
   };
 
   struct Status {
@@ -47,6 +48,7 @@ class Rendezvous final : public Service {
   ~Rendezvous() override;
 
   Status status() const;
+  bool has_found_run() const { return !seeker_.members().empty(); }
   // The same, once there is an outcome or the deadline has come.
   Task<Status> await_status(Time deadline);
 

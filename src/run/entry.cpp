@@ -1,14 +1,12 @@
 // Acts on a Course (moshpit/lifecycle.hpp), and chooses the default mode.
 #include <utility>
 
-#include "base/entropy.hpp"
 #include "moshpit/lifecycle.hpp"
-#include "peer/premade_invite.hpp"
 
 namespace moshpit {
 namespace {
 
-// The mark is in a hash of the secret, so guessing the secret takes as many hashes as without it.
+// Of invites of version 2, whose secret release 0.3.0 drew until the run id began like this.
 bool has_auto_mark(const Invite& invite) {
   return invite.run.bytes[0] == std::byte{0} && invite.run.bytes[1] == std::byte{0};
 }
@@ -17,7 +15,8 @@ Result<Peer> meet_others(const Invite& invite, const Course& course, const Entry
   Arrival arrival{.plan = course.plan,
                   .adopted_settings = entry.adopted_settings,
                   .checkpoint_step = course.step,
-                  .overtakes = course.overtakes};
+                  .overtakes = course.overtakes,
+                  .rollback = course.rollback};
   auto peer = meet(invite, arrival, entry.options, entry.while_waiting);
   const bool may_differ_in_mode = !peer && peer.error().code() == ErrorCode::incompatible;
   if (!may_differ_in_mode || !entry.other_default || course.step > 0) return peer;
@@ -29,16 +28,12 @@ Result<Peer> meet_others(const Invite& invite, const Course& course, const Entry
 }  // namespace
 
 TrainingMode default_mode(const std::optional<Invite>& invite) {
+  if (invite && invite->default_mode) return *invite->default_mode;
   const bool may_be_old = invite && is_premade(*invite) && !has_auto_mark(*invite);
   return may_be_old ? TrainingMode::moshpit_sgd : TrainingMode::automatic;
 }
 
-void mark_for_auto_mode(Invite& invite) {
-  while (!has_auto_mark(invite)) {
-    fill_unpredictably(invite.secret);
-    invite.run = premade_run_id(invite.secret);
-  }
-}
+void mark_for_auto_mode(Invite& invite) { invite.default_mode = TrainingMode::automatic; }
 
 Result<Peer> enter(const Course& course, const Entry& entry) {
   using Action = Course::Action;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "checkpoint/checkpoint_folder.hpp"
+#include "checkpoint/rollback_note.hpp"
 #include "moshpit/meeting.hpp"
 #include "peer/plan_terms.hpp"
 #include "run/resume_point.hpp"
@@ -85,6 +86,7 @@ Result<Course> decide(const Circumstances& circumstances) {
   if (point.is_finished && !circumstances.live_step) course.action = Course::Action::finished;
   course.plan = *std::move(plan);
   course.step = point.step;
+  course.rollback = rollback_before(checkpoint);
   course.overtakes = !has_another_invite(circumstances);
   explain_resume(circumstances, point, course);
   return course;

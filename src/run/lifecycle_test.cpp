@@ -1,5 +1,6 @@
 #include "moshpit/lifecycle.hpp"
 
+#include <cstring>
 #include <gtest/gtest.h>
 
 #include "moshpit/meeting.hpp"
@@ -69,7 +70,15 @@ TEST(Lifecycle, OnlyAnInviteThatMayBeOldKeepsTheFormerDefault) {
   invite.secret.assign(Invite::secret_size, std::byte{1});
   invite.run = premade_run_id(invite.secret);
   EXPECT_EQ(default_mode(invite), TrainingMode::moshpit_sgd);
+  Invite of_0_3_0 = invite;
+  for (std::uint32_t i = 0; of_0_3_0.run.leading() >> 48U != 0; ++i) {
+    std::memcpy(of_0_3_0.secret.data(), &i, sizeof(i));
+    of_0_3_0.run = premade_run_id(of_0_3_0.secret);
+  }
+  EXPECT_EQ(default_mode(of_0_3_0), TrainingMode::automatic);
+  invite.addresses = {"node1:4000"};
   mark_for_auto_mode(invite);
+  invite = Invite::parse(invite.text()).value();
   EXPECT_TRUE(is_premade(invite));
   EXPECT_EQ(default_mode(invite), TrainingMode::automatic);
   EXPECT_EQ(default_mode(std::nullopt), TrainingMode::automatic);

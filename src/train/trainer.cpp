@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "checkpoint/checkpoint_folder.hpp"
+#include "checkpoint/rollback_note.hpp"
 #include "codec/finite.hpp"
+#include "net/authority.hpp"
 #include "train/attachments.hpp"
 #include "train/checkpoint_notes.hpp"
 #include "train/model_check.hpp"
@@ -31,6 +33,9 @@ CheckpointSource whole_checkpoint(TrainerWork& work) {
   source.head.run = work.peer().run();
   const std::uint64_t last = source.head.plan.steps;
   if (last > 0 && source.head.step >= last) source.head.notes.emplace_back(finished_note, "1");
+  if (const std::uint64_t rollback = work.peer().owner_status().rollback; rollback > 0) {
+    source.head.notes.emplace_back(rollback_note, std::to_string(rollback));
+  }
   if (source.head.plan.samples > 0) {
     source.head.notes.emplace_back(samples_note, fmt::format("{}", work.status().samples));
   }
@@ -71,6 +76,7 @@ Result<Trainer> Trainer::resume(Peer& peer, TrainedModel model, const Checkpoint
                      "') does not match the run (model '" + plan.model +
                      "') in model, size or mode: start the run with the checkpoint's plan.");
   }
+  if (rollback_before(checkpoint) < peer.owner_status().rollback) return rolled_back_error();
   if (peer.started_the_run() && peer.newest_step() < checkpoint.step) {
     return Error(ErrorCode::invalid_argument,
                  "The checkpoint is from global step " + std::to_string(checkpoint.step) +
@@ -120,12 +126,33 @@ Trainer::Trainer(Trainer&&) noexcept = default;
 Trainer& Trainer::operator=(Trainer&&) noexcept = default;
 Trainer::~Trainer() = default;
 
+bool Trainer::wait_while_paused(Duration timeout) {
+  bool is_paused = work_->peer().owner_status().is_paused;
+  if (!is_paused) return false;
+  work_->clock().measure(TimeUse::waiting,
+                         [&] { is_paused = work_->peer().wait_while_paused(timeout); });
+  return is_paused;
+}
+
+// False if the batch is not to be taken. An endless run has no closing steps, so its peers leave.
+bool Trainer::obey_owner() {
+  Peer& peer = work_->peer();
+  OwnerStatus owner = peer.owner_status();
+  while (owner.is_paused && !peer.has_left()) {
+    wait_while_paused(std::chrono::hours(1));
+    owner = peer.owner_status();
+  }
+  if (owner.dismissal || (owner.is_stopped && !end_run())) peer.leave();
+  return !owner.dismissal && !owner.is_stopped && !owner.is_paused;
+}
+
 std::vector<StepReport> Trainer::after_batch(double samples, std::optional<double> loss) {
+  if (!obey_owner()) return {};
   if (loss) {
     work_->note_loss(*loss);
     work_->peer().publish_progress(local_steps() + 1, *loss);
   }
-  work_->publish_time_use();
+  work_->publish_figures(samples);
   return work_->after_batch(samples > 0 && std::isfinite(samples) ? samples : 0);
 }
 std::optional<StepReport> Trainer::within_batch() { return work_->within_batch(); }
@@ -146,15 +173,26 @@ Throughput Trainer::throughput() const { return work_->status().throughput; }
 bool Trainer::finished() const { return work_->peer().has_left() || work_->is_over(); }
 Result<StepReport> Trainer::finish() {
   if (finished()) work_->clock().stop();
-  return work_->finish();
+  auto report = work_->finish();
+  const auto dismissal = work_->peer().owner_status().dismissal;
+  if (!report && dismissal) return *dismissal;
+  return report;
 }
 TimeUse Trainer::time_use() const { return work_->time_use(); }
 double Trainer::passed() const { return work_->progress(); }
 std::uint64_t Trainer::steps_begun() const { return work_->status().steps_begun; }
 std::uint64_t Trainer::local_steps() const { return work_->status().local_steps; }
 std::uint64_t Trainer::local_steps_given() const { return work_->status().local_steps_given; }
-std::vector<std::string> Trainer::take_warnings() { return work_->take_warnings(); }
-std::vector<std::string> Trainer::take_news() { return work_->take_news(); }
+std::vector<std::string> Trainer::take_warnings() {
+  std::vector<std::string> warnings = work_->take_warnings();
+  work_->owner_news().add_problem(work_->peer().owner_status(), warnings);
+  return warnings;
+}
+std::vector<std::string> Trainer::take_news() {
+  std::vector<std::string> news = work_->take_news();
+  work_->owner_news().add_orders(work_->peer().owner_status(), news);
+  return news;
+}
 std::uint64_t Trainer::position() const { return work_->status().position; }
 std::optional<Cadence> Trainer::cadence() const { return work_->status().cadence; }
 std::uint64_t Trainer::dropped() const { return work_->status().dropped; }

@@ -15,6 +15,7 @@
 #include "moshpit/throughput.hpp"
 #include "moshpit/trained_model.hpp"
 #include "train/goodput_clock.hpp"
+#include "train/owner_news.hpp"
 #include "train/smoothed_loss.hpp"
 
 namespace moshpit {
@@ -61,15 +62,17 @@ class TrainerWork {
 
   Peer& peer() const { return peer_; }
   GoodputClock& clock() { return clock_; }
+  OwnerNews& owner_news() { return owner_news_; }
   TimeUse time_use() {
     const Status now = status();
     return clock_.use(now.batches_lost / std::max(1.0, static_cast<double>(now.local_steps)));
   }
   // At most once a second, because it wakes the loop's thread.
-  void publish_time_use() {
+  void publish_figures(double batch_size) {
     if (RealLoop::now() < publishes_again_) return;
     publishes_again_ = RealLoop::now() + std::chrono::seconds(1);
     peer_.publish_time_use(time_use());
+    peer_.publish_batch_size(batch_size);
   }
 
   void note_loss(double loss) { loss_.add(loss, status().position); }
@@ -80,6 +83,7 @@ class TrainerWork {
   GoodputClock clock_;
   Time publishes_again_{};
   SmoothedLoss loss_;
+  OwnerNews owner_news_;
 };
 
 std::unique_ptr<TrainerWork> make_inline_work(Peer& peer, const TrainedModel& model);

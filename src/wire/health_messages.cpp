@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/plain_text.hpp"
+#include "base/provenance.hpp"
 #include "health.pb.h"
 #include "wire/common.hpp"
 
@@ -84,7 +85,23 @@ std::vector<PeerPath> read_paths(const wire::PeerHealth& message) {
   return paths;
 }
 
+void write_setup(const PeerHealth& health, wire::PeerHealth& message) {
+  message.set_optimizer_settings(plain_text(health.optimizer_settings, optimizer_settings_limit));
+  message.set_batch_size(static_cast<float>(health.batch_size));
+  message.set_usual_loss(static_cast<float>(health.usual_loss));
+  message.set_is_paused(health.is_paused);
+}
+
+void read_setup(const wire::PeerHealth& message, PeerHealth& health) {
+  const auto amount = [](float one) { return one >= 0 && std::isfinite(one) ? one : 0; };
+  health.optimizer_settings = plain_text(message.optimizer_settings(), optimizer_settings_limit);
+  health.batch_size = amount(message.batch_size());
+  health.usual_loss = amount(message.usual_loss());
+  health.is_paused = message.is_paused();
+}
+
 void shorten(wire::PeerHealth& message) {
+  if (message.ByteSizeLong() > health_size_limit) message.clear_optimizer_settings();
   while (message.ByteSizeLong() > health_size_limit && message.unreached_size() > 0) {
     message.mutable_unreached()->RemoveLast();
   }
@@ -152,6 +169,7 @@ Bytes encode(const PeerHealth& health) {
   message.set_samples(static_cast<float>(health.samples));
   message.set_merged_samples_per_second(static_cast<float>(health.merged_samples_per_second));
   message.set_site(plain_text(health.site, peer_name_limit));
+  write_setup(health, message);
   shorten(message);
   return serialise(message);
 }
@@ -189,6 +207,7 @@ std::optional<PeerHealth> decode_health(ByteView bytes) {
   const float merged = message.merged_samples_per_second();
   health.merged_samples_per_second = merged >= 0 && std::isfinite(merged) ? merged : 0;
   health.site = plain_text(message.site(), peer_name_limit);
+  read_setup(message, health);
   return health;
 }
 

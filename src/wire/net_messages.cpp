@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/plain_text.hpp"
+#include "moshpit/health.hpp"
 #include "net.pb.h"
 #include "wire/common.hpp"
 
@@ -33,6 +35,9 @@ std::optional<Opening> read(const wire::Hello& message) {
   hello.dial_number = message.dial_number();
   hello.observer = message.observer();
   hello.helper = message.helper();
+  hello.badge = {to_bytes(message.grant()), to_bytes(message.grant_proof()),
+                 to_bytes(message.orders()), message.rollback(),
+                 plain_text(message.machine(), peer_name_limit)};
   return hello;
 }
 
@@ -40,7 +45,7 @@ std::optional<Opening> read(const wire::Refusal& message) {
   const int reason = message.reason();
   const bool is_known = reason != wire::Refusal::UNKNOWN && wire::Refusal::Reason_IsValid(reason);
   if (!is_known) return std::nullopt;
-  return Refusal{static_cast<RefusalReason>(reason), message.version()};
+  return Refusal{static_cast<RefusalReason>(reason), message.version(), to_bytes(message.orders())};
 }
 
 }  // namespace
@@ -58,6 +63,11 @@ Bytes encode(const Hello& hello) {
   message.set_dial_number(hello.dial_number);
   message.set_observer(hello.observer);
   message.set_helper(hello.helper);
+  message.set_grant(std::string(as_text(hello.badge.grant)));
+  message.set_grant_proof(std::string(as_text(hello.badge.proof)));
+  message.set_orders(std::string(as_text(hello.badge.orders)));
+  message.set_rollback(hello.badge.rollback);
+  message.set_machine(hello.badge.machine);
   return ended(serialise(opening));
 }
 
@@ -66,6 +76,7 @@ Bytes encode(const Refusal& refusal) {
   wire::Refusal& message = *opening.mutable_refusal();
   message.set_reason(static_cast<wire::Refusal::Reason>(refusal.reason));
   message.set_version(refusal.version);
+  message.set_orders(std::string(as_text(refusal.orders)));
   return ended(serialise(opening));
 }
 

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -18,7 +19,16 @@
 namespace moshpit {
 
 // Of the handshake and of the envelope. Peers of different versions do not talk to each other.
-inline constexpr std::uint32_t network_version = 22;
+inline constexpr std::uint32_t network_version = 23;
+
+// What a peer shows in a run that has an owner (order_messages.hpp).
+struct Badge {
+  Bytes grant{};               // signed by the owner
+  Bytes proof{};               // a signature of this link with the grant's key
+  Bytes orders{};              // the latest signed ones that the sender knows; empty: none
+  std::uint64_t rollback = 0;  // the order of the one that its model follows
+  std::string machine{};       // PeerOptions::name
+};
 
 struct Hello {
   std::uint32_t version = network_version;
@@ -31,6 +41,7 @@ struct Hello {
   bool watch_only = false;  // the proof is made with the watch secret
   bool observer = false;
   bool helper = false;
+  Badge badge{};
 };
 
 // Numbers are part of the wire format.
@@ -39,11 +50,16 @@ enum class RefusalReason : std::uint8_t {
   not_a_member = 2,
   same_key = 3,  // as somebody else who takes part
   itself = 4,    // who was refused has dialled itself
+  not_invited = 5,
+  removed = 6,
+  expired = 7,
+  rolled_back = 8,
 };
 
 struct Refusal {
   RefusalReason reason = RefusalReason::not_a_member;
   std::uint32_t version = network_version;  // the refusing side's
+  Bytes orders{};
 };
 
 // Where the sender is to be dialled from now on; no addresses: nowhere.

@@ -48,7 +48,7 @@ void append_relay_header(Bytes& packet, const RelayHeader& header);
 // Nothing if the kind is unknown or the size is wrong.
 std::optional<RelayHeader> decode_relay_header(ByteView packet);
 
-// The first frame of each side of a tunnel.
+// The acceptor's first frame in a tunnel, and the dialler's second (net/tunnel_cipher.hpp).
 struct TunnelProof {
   Bytes public_key;
   Bytes signature;

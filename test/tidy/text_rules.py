@@ -14,7 +14,8 @@ BANNED_EVERYWHERE = [
      "differs between standard libraries: use Random"),
     (r"(?<![\w.])s?rand\s*\(", r".*", r"$^", "use the loop's Random"),
     (r"\bsystem_clock\b|\bgettimeofday\b|\b(local|gm)time(_r)?\b|\bstd::time\s*\(", r".*",
-     r"app/training/progress_lines\.cpp",  # timestamps for people
+     # Timestamps for people, and the expiry of invites.
+     r"app/training/progress_lines\.cpp|src/loop/real_loop\.cpp",
      "no wall clock: clocks of peers differ by days"),
     (r"\bthis_thread::sleep_\w+|(^|[;{}(=!:])\s*(u|nano)?sleep\s*\(", r".*",
      r"src/peer/meeting\.cpp",  # the caller's thread, between two peers that each have a loop

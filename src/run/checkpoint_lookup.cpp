@@ -1,0 +1,78 @@
+// checkpoint_to_continue() (moshpit/lifecycle.hpp).
+#include <filesystem>
+#include <string>
+#include <utility>
+
+#include "checkpoint/checkpoint_folder.hpp"
+#include "checkpoint/rollback_note.hpp"
+#include "moshpit/lifecycle.hpp"
+#include "net/authority.hpp"
+#include "peer/personal_invite.hpp"
+#include "run/visit.hpp"
+#include "train/checkpoint_notes.hpp"
+
+namespace moshpit {
+namespace {
+
+bool is_a_folder(const std::string& folder) {
+  std::error_code unknown;
+  return std::filesystem::exists(folder, unknown);
+}
+
+Result<LoadedCheckpoint> newest_if_any(const std::string& folder) {
+  if (is_a_folder(folder)) return load_newest_checkpoint(folder);
+  return Error(ErrorCode::io, "There is no checkpoint.", ErrorCause::no_checkpoint);
+}
+
+// The work that its machine had not shared yet is left out, so that all begin with equal weights.
+Result<LoadedCheckpoint> load_rollback(const std::string& file, std::uint64_t order) {
+  auto checkpoint = load_checkpoint(file);
+  if (!checkpoint) {
+    return Error(checkpoint.error().code(),
+                 checkpoint.error().message() + " Delete it, and this machine fetches it again.");
+  }
+  std::erase_if(checkpoint->sections, [](const auto& one) { return one.name == local_section; });
+  std::erase_if(checkpoint->notes, [](const auto& note) {
+    return note.first == rollback_note || note.first == period_samples_note;
+  });
+  checkpoint->notes.emplace_back(rollback_note, std::to_string(order));
+  return LoadedCheckpoint{*std::move(checkpoint), file, {}};
+}
+
+Result<LoadedCheckpoint> newest_since_rollback(const Invite& invite, const std::string& folder) {
+  const OrderStore store(invite.run, folder);
+  const auto membership = membership_from(invite, store, "");
+  if (!membership) return newest_if_any(folder);  // entering the run gives that error
+  const std::uint64_t rollback = Authority(*membership->ownership).rollback();
+  if (rollback == 0) return newest_if_any(folder);
+  if (is_a_folder(folder)) {
+    SystemFiles files;
+    const auto moved = CheckpointFolder(files, folder).move_away_before(rollback);
+    if (!moved)
+      return Error(moved.error().code(), moved.error().message(), ErrorCause::rollback_failed);
+  }
+  auto own = newest_if_any(folder);
+  const auto file = store.find_rollback(rollback);
+  if (own || !file) return own;
+  auto loaded = load_rollback(*file, rollback);
+  if (loaded) return loaded;
+  return Error(loaded.error().code(), loaded.error().message(), ErrorCause::rollback_failed);
+}
+
+}  // namespace
+
+Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& invite,
+                                                const std::string& folder) {
+  if (!invite || !invite->personal || !Identity::check_system()) return newest_if_any(folder);
+  auto loaded = newest_since_rollback(*invite, folder);
+  if (!loaded || noted_amount(loaded->checkpoint, finished_note) == 0) return loaded;
+  // A machine whose run is complete would never meet the others, nor hear of a rollback.
+  const auto visit = Visit::open(*invite, folder);
+  if (!visit) return loaded;
+  const std::uint64_t known = (*visit)->orders().number;
+  (*visit)->exchange_orders();
+  if ((*visit)->orders().number == known) return loaded;
+  return newest_since_rollback(*invite, folder);
+}
+
+}  // namespace moshpit

@@ -1,0 +1,87 @@
+#include "run/owner_session.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <fmt/format.h>
+#include <utility>
+
+#include "base/entropy.hpp"
+#include "net/authority.hpp"
+#include "run/owner_files.hpp"
+
+namespace moshpit {
+
+Invite invite_with(const Identity& owner, Invite of_run, Grant grant) {
+  Bytes private_key(Identity::secret_size);
+  fill_unpredictably(private_key);
+  grant.key = Identity::from_secret(private_key).public_key();
+  of_run.run = owned_run_id(owner.public_key());
+  of_run.personal = {owner.public_key(), std::move(private_key), signed_by(owner, grant)};
+  return of_run;
+}
+
+std::string folder_of_key(const std::string& file) {
+  const std::string folder = std::filesystem::path(file).parent_path().string();
+  return folder.empty() ? "." : folder;
+}
+
+Owner::Session::Session(KeyFile lock, Identity key, OrderStore store, std::unique_ptr<Visit> visit)
+    : lock_(std::move(lock)),
+      key_(std::move(key)),
+      store_(std::move(store)),
+      visit_(std::move(visit)),
+      machines_(visit_->find_machines()) {}
+
+Result<Owner::Session> Owner::Session::open(const Owner& owner) {
+  auto lock = lock_owner_key(owner.file_);
+  if (!lock) return lock.error();
+  Identity key = Identity::from_secret(owner.private_key_);
+  const Invite invite = invite_with(key, owner.own_invite_, {"owner", GrantRole::owner});
+  const std::string folder = folder_of_key(owner.file_);
+  auto visit = Visit::open(invite, folder);
+  if (!visit) return visit.error();
+  return Session(*std::move(lock), std::move(key), OrderStore(invite.run, folder),
+                 *std::move(visit));
+}
+
+Result<OrderReceipt> Owner::Session::command(const Owner& owner, RunCommand command,
+                                             const std::string& done) {
+  auto session = open(owner);
+  if (!session) return session.error();
+  Orders orders = session->next_orders();
+  orders.command = command;
+  return session->give(orders, done);
+}
+
+Orders Owner::Session::next_orders() const {
+  Orders next = orders();
+  ++next.number;
+  return next;
+}
+
+// They are stored first, or the next order could get the same number. Trainers leave on a rollback
+// and cannot confirm it, so those count that were there before.
+Result<OrderReceipt> Owner::Session::give(const Orders& orders, const std::string& done) {
+  const Bytes signed_orders = signed_by(key_, orders);
+  if (const auto saved = store_.save(signed_orders); !saved) return saved.error();
+  if (!visit_->spread(signed_orders)) {
+    return Error(ErrorCode::refused,
+                 "Another copy of the owner's key has just given an order. "
+                 "Repeat this command.");
+  }
+  const bool is_rollback = orders.rollback.order == orders.number;
+  if (!is_rollback && !machines_.empty()) search_again();
+  const auto reached = std::ranges::count_if(machines_, [&](const auto& found) {
+    return found.second.order >= (is_rollback ? 0 : orders.number);
+  });
+  const std::string fate =
+      reached > 0
+          ? fmt::format("It has reached {} machine{}, and others get it when they connect.",
+                        reached, reached == 1 ? "" : "s")
+          : "No machine was reached, so it is only stored here. It spreads when this "
+            "machine trains, or when you run 'moshpit members' while a meeting point is up.";
+  return OrderReceipt{orders.number, static_cast<std::size_t>(reached), reached > 0,
+                      fmt::format("Order {} {}. {}", orders.number, done, fate)};
+}
+
+}  // namespace moshpit
