@@ -91,7 +91,7 @@ void StudentModel::step() {
     float& second = moments_[parameters_.size() + i];
     first += 0.1F * (gradients_[i] - first);
     second += 0.05F * (gradients_[i] * gradients_[i] - second);
-    parameters_[i] -= student_lr * first / (std::sqrt(second) + 1e-8F);
+    parameters_[i] -= lr_factor_ * student_lr * first / (std::sqrt(second) + 1e-8F);
   }
 }
 

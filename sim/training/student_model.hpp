@@ -17,6 +17,8 @@ class StudentModel final : public FleetModel {
   // With 512 units a fragment has 16 chunks, and a larger group has members that own none.
   StudentModel(std::uint64_t task, Random data, std::size_t units = 512);
 
+  void scale_learning_rate(float factor) { lr_factor_ = factor; }
+
   TrainedModel trained() override;
   void compute_gradients() override;
   // The mean squared distance to the teacher on fixed inputs, without noise.
@@ -28,6 +30,7 @@ class StudentModel final : public FleetModel {
   void step();
 
   Random data_;
+  float lr_factor_ = 1;
   std::vector<float> teacher_;
   std::vector<float> parameters_;
   std::vector<float> gradients_;

@@ -18,7 +18,7 @@ constexpr double share_of_an_equal = 0.9;
 void Position::batch_ended(double samples, bool counts, Time now) {
   recent_samples_ *= kept_of_recent;
   recent_batches_ = kept_of_recent * recent_batches_ + 1;
-  samples_.batch_ended(samples, now);
+  samples_.batch_ended(batch_share_ * samples, now);
   if (counts && samples_.has_reached(plan_.samples)) end_here();
   part_of_step_ += share_;
   if (part_of_step_ < 1) return;
@@ -42,6 +42,7 @@ void Position::hear(const Tempo& agreed) {
   local_step_ = agreed.costs.local_step;
   const bool is_compared = agreed.costs.has_company && agreed.batch > 0 && recent_batches_ > 0;
   const double share = is_compared ? usual_batch() / agreed.batch : 1;
+  batch_share_ = share > miscounted_batch_ratio / 2 ? 1 / share : 1;
   share_ = share < share_of_an_equal ? share : 1;
   if (!knows_share_ && !agreed.lacks_batch && !is_at_the_end()) {
     knows_share_ = true;

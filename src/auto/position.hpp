@@ -41,6 +41,8 @@ class Position {
   std::uint64_t last_step() const;
   bool is_last(std::uint64_t steps) const;
   bool is_at_the_end() const { return is_ended_ || is_last(steps_); }
+  // Below 1 if its group takes its batch size for a count of tokens.
+  double batch_share() const { return batch_share_; }
   SampleCount& samples() { return samples_; }
   const SampleCount& samples() const { return samples_; }
 
@@ -58,6 +60,7 @@ class Position {
   double recent_batches_ = 0;
   double share_ = 1;       // of a step that a batch makes
   double local_step_ = 0;  // the fastest one, in seconds
+  double batch_share_ = 1;
   bool knows_share_ = false;
   bool is_ended_ = false;
 };

@@ -89,7 +89,7 @@ class Timetable {
   bool is_at_the_end() const { return position_.is_at_the_end(); }
   std::uint64_t local_steps() const { return local_steps_; }
   std::uint64_t local_steps_given() const { return local_steps_given_; }
-  double latest_batch() const { return latest_batch_; }  // samples
+  double latest_batch() const { return latest_batch_ * position_.batch_share(); }  // samples
 
  private:
   bool has_steps_to_report(std::uint32_t fragment) const;

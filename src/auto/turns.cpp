@@ -73,6 +73,8 @@ StepRequest Turns::begin_change(Step& step) {
   const std::uint64_t steps =
       step.order.saves_work ? 0 : local_.changes()[fragment].steps_waiting();
   parts_[fragment].steps_begun += steps;
+  parts_[fragment].is_empty = parts_[fragment].is_empty && steps == 0;
+  if (parts_[fragment].is_empty && strikes_ > 0) step.order.samples = 0;  // or it dilutes the mean
   if (!step.order.saves_work) step.work = local_.changes()[fragment].take_work();
   const bool checks = is_check(plan_, step.order.step);
   const Values buffers = fragment == 0 ? copy_of(local_.buffers().values()) : Values();
@@ -80,6 +82,7 @@ StepRequest Turns::begin_change(Step& step) {
 
   Submission submission{inspect(step, {norm_of(step.given)}), replica_.anchor(fragment), buffers};
   submission.provenance.is_check = checks;
+  submission.provenance.strikes = step.strikes = strikes_;
   submission.provenance.ends_run = step.order.tempo.value_or(Tempo()).all_end;
   submission.provenance.brings_state = checks || replica_.lineage(fragment).is_state_needed();
   const bool is_plain = step.order.edit != EditRole::none;
@@ -184,6 +187,7 @@ void Turns::settle(StepOutcome outcome) {
   }
   if (outcome.report.rounds.empty()) return local_.changes()[step.fragment].step_failed();
   const Review& review = *outcome.review;
+  if (review.provenance.tempo) note_strikes(step, review.provenance.strikes);
   for (const FollowerWork& work : review.follower_work) follower_.add(work);
   if (review.is_ahead) std::ranges::fill(outcome.chunks, ChunkOutcome::kept);
   // An outdated anchor would take the model back until the next period brings the state.
@@ -210,6 +214,12 @@ void Turns::settle(StepOutcome outcome) {
   }
   replica_.step_ended(outcome.report.step, replaced_everything(outcome) && is_shared(outcome));
   warn_of_standing(step.fragment, was_newcomer);
+}
+
+// Steps overlap, so one that began before an outlier was known must not undo its strikes.
+void Turns::note_strikes(const Step& step, std::uint32_t after) {
+  if (after > step.strikes) strikes_ = std::max(strikes_, after);
+  if (after < step.strikes && strikes_ > 0) --strikes_;
 }
 
 void Turns::take_change(const Step& step, const StepOutcome& outcome) {
@@ -306,7 +316,7 @@ void Turns::discard_work(bool is_broken) {
   local_.reset_optimizer();
   for (Part& part : parts_) {
     mishaps_.batches_lost += static_cast<double>(part.steps_begun) / plan_.fragments;
-    part = {};
+    part = {.is_empty = true};
   }
   for (Step& step : under_way_) step.was_discarded = true;
 }

@@ -66,6 +66,7 @@ class Turns {
     UpdateRule rule{};
     std::optional<Magnitude> update{};  // the latest one that was not zero
     std::uint64_t steps_begun = 0;  // local ones in steps that are under way, or came to nothing
+    bool is_empty = false;          // its work was discarded, and no step has been made since
     // Most closing steps are given the same state again.
     Values closed_with{};
     std::uint64_t content = 0;
@@ -76,12 +77,14 @@ class Turns {
     std::optional<PackedWork> work{};
     Values given{};  // the buffers of a check, or the state of a closing step
     bool was_discarded = false;
+    std::uint32_t strikes = 0;  // in its note
   };
 
   StepRequest begin_change(Step& step);
   StepRequest begin_state(Step& step);
   Provenance inspect(Step& step, Magnitude estimates);
   Magnitude update_of_model(const Step& step);
+  void note_strikes(const Step& step, std::uint32_t after);
   void take_change(const Step& step, const StepOutcome& outcome);
   bool can_take_own_work(const Step& step) const;
   void take_own_work(const Step& step);
@@ -102,6 +105,7 @@ class Turns {
   std::deque<Step> under_way_;  // oldest first
   std::size_t passed_ = 0;
   bool has_met_others_ = false;
+  std::uint32_t strikes_ = 0;  // as in Provenance, of all fragments
 };
 
 }  // namespace moshpit

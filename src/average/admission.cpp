@@ -9,6 +9,7 @@
 #include "average/proximity.hpp"
 #include "average/slow_members.hpp"
 #include "base/codec_traits.hpp"
+#include "base/hash.hpp"
 #include "wire/provenance_messages.hpp"
 
 namespace moshpit {
@@ -46,11 +47,34 @@ std::optional<Tempo> common_tempo(const std::vector<Provenance>& members) {
     common->delays_moments = common->delays_moments || member.tempo->delays_moments;
     common->lacks_batch = common->lacks_batch || member.tempo->lacks_batch;
     common->all_end = common->all_end && member.tempo->all_end;
-    common->batch = std::max(common->batch, member.tempo->batch);
     editors += member.tempo->is_edited ? 1 : 0;
     common->is_edited = 2 * editors > members.size();
   }
   return common;
+}
+
+float largest_batch(const std::vector<Provenance>& members, const GroupVerdict& verdict) {
+  double largest = 0;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const double batch = members[i].tempo ? members[i].tempo->batch : 0;
+    largest = std::max(largest, batch * verdict.members[i].batch_share);
+  }
+  return static_cast<float>(largest);
+}
+
+// What the owners of the chunks let each member put in, whatever it sends.
+std::vector<InfluenceBound> bounds_of(const std::vector<Provenance>& members,
+                                      const GroupVerdict& verdict) {
+  // The norm of packed values is an estimate, and a follower's work may be mixed into them.
+  constexpr double margin = 2;
+  std::vector<InfluenceBound> bounds;
+  bounds.reserve(members.size());
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const MemberVerdict& one = verdict.members[i];
+    const double weight = members[i].weight * one.factor;
+    bounds.push_back({weight, margin * one.norm_limit * weight / one.update_share});
+  }
+  return bounds;
 }
 
 Stride common_stride(const std::vector<Provenance>& members, const GroupVerdict& verdict) {
@@ -82,6 +106,14 @@ TrainingWarning outlier_warning(const std::string& peer, const Excess& excess) {
                       peer, subjects[excess.gauge], excess.times)};
 }
 
+TrainingWarning influence_warning(const std::string& peer, double times) {
+  return {"influence " + peer,
+          fmt::format("{} counts less in the averages, because its updates have been too large for "
+                      "some time, lately {:.3g} times the usual ones. Check its learning rate, and "
+                      "whether it sums the loss where the others take the mean.",
+                      peer, times)};
+}
+
 TrainingWarning settings_warning(const std::string& peer, const std::string& theirs,
                                  const std::string& ours) {
   return {"settings",
@@ -102,8 +134,11 @@ Admission::Admission(const StepRequest& request, double outlier_factor, double w
   review_.provenance.weight = request.weight;
 }
 
-void Admission::introduce(AnchorNews anchors, Neighbors neighbors, Duration least_period) {
+void Admission::introduce(AnchorNews anchors, Neighbors neighbors, Duration least_period,
+                          std::string_view optimizer_settings) {
   Provenance& own = review_.provenance;
+  if (!optimizer_settings.empty())
+    own.setup = static_cast<std::uint16_t>(checksum(as_bytes(optimizer_settings)) | 1U);
   own.anchors = std::move(anchors);
   own.neighbors = std::move(neighbors);
   if (own.tempo) own.tempo->costs = slowed_to(own.tempo->costs, least_period);
@@ -120,6 +155,9 @@ void Admission::group_formed(const Group* group, const Grid& grid, WeightedVecto
   const MemberVerdict& verdict = verdict_.members[self_];
   for (double& weight : vector.weights) weight *= verdict.factor;
   own.weight *= verdict.factor;
+  own.strikes = strikes_after(own.strikes, verdict.conduct);
+  const bool is_bounded = rounds_ == 0 && !submission_.change.empty();
+  vector.bounds = is_bounded ? bounds_of(members_, verdict_) : std::vector<InfluenceBound>();
   follow_tempo(group, vector);
   own.step_work = verdict_.step_work;
   own.ends_run = std::ranges::any_of(members_, &Provenance::ends_run);
@@ -161,6 +199,7 @@ void Admission::find_sites(const Group* group) {
 
 void Admission::follow_tempo(const Group* group, WeightedVector& vector) {
   std::optional<Tempo>& tempo = review_.provenance.tempo = common_tempo(members_);
+  if (tempo) tempo->batch = largest_batch(members_, verdict_);
   if (submission_.change.empty()) return;
   share_weight_by_digit(group, vector);
   if (!tempo) return;
@@ -254,10 +293,13 @@ void Admission::note_warnings(const Group* group) {
     const std::string& theirs = members_[i].optimizer_settings;
     const bool same_step = verdict.missed == 0 && verdict_.members[self_].missed == 0;
     const bool differs = same_step && !ours.empty() && !theirs.empty() && theirs != ours;
-    if (!differs && !verdict.outlier) continue;
+    const bool is_bounded =
+        verdict.conduct == Conduct::beyond_limit && is_lasting(members_[i].strikes);
+    if (!differs && !verdict.outlier && !is_bounded) continue;
     const bool is_self = group == nullptr || i == self_;
     const std::string peer = is_self ? "This peer" : "Peer " + group->members[i].id.brief();
     if (verdict.outlier) review_.warnings.push_back(outlier_warning(peer, *verdict.outlier));
+    if (is_bounded) review_.warnings.push_back(influence_warning(peer, verdict.update_ratio));
     if (differs) review_.warnings.push_back(settings_warning(peer, theirs, ours));
   }
 }

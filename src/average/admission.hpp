@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "average/reviewer.hpp"
@@ -23,7 +24,8 @@ class Admission final : public Reviewer {
 
   // In auto mode, before the step: what this peer knows beyond its Trainer. The group is to keep a
   // period of at least `least_period`.
-  void introduce(AnchorNews anchors, Neighbors neighbors, Duration least_period);
+  void introduce(AnchorNews anchors, Neighbors neighbors, Duration least_period,
+                 std::string_view optimizer_settings);
 
   Bytes note() const override;
   void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;

@@ -46,11 +46,16 @@ double usual_norm(const Provenance& member, std::size_t gauge, double scale) {
   return std::max(usual, member.gauges[update_gauge].usual.norm);
 }
 
+struct References {
+  double of_group = 0;
+  double of_run = 0;
+};
+
 // The members that have just done as much are the best measure. Older norms and those of much
 // staler members may be from another phase of training, so they allow the square of the factor.
 // They also catch an update when nobody else is there, or when everybody's is broken at once.
-std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t suspect,
-                                std::size_t gauge, double step_work, double factor) {
+References references_for(std::span<const Provenance> members, std::size_t suspect,
+                          std::size_t gauge, double step_work) {
   const Gauge& own = members[suspect].gauges[gauge];
   std::vector<Magnitude> current;
   std::vector<Magnitude> older;
@@ -67,14 +72,19 @@ std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t
     (is_current ? current : older).push_back({allowed});
     if (is_current && gauge == update_gauge) older.push_back({usual});
   }
-  const double of_group = median_of(current).norm;
   double of_run = median_of(older).norm;
   if (of_run == 0 && gauge != movement_gauge) of_run = allowed_by(own.usual, own.now.scale);
+  return {median_of(current).norm, of_run};
+}
+
+std::optional<Excess> excess_of(std::span<const Provenance> members, std::size_t suspect,
+                                std::size_t gauge, double step_work, double factor) {
+  const auto [of_group, of_run] = references_for(members, suspect, gauge, step_work);
   // Second moments grow with the square of the gradients, and parameters grow throughout a run.
   const bool is_of_a_step =
       gauge == update_gauge || (gauge == movement_gauge && members[suspect].sketch);
   const double limit = is_of_a_step ? factor : factor * factor;
-  const double norm = own.now.norm;
+  const double norm = members[suspect].gauges[gauge].now.norm;
   if (of_group > 0 && norm > limit * of_group) return Excess{gauge, norm / of_group};
   if (of_run > 0 && norm > limit * limit * of_run) return Excess{gauge, norm / of_run};
   return std::nullopt;
@@ -87,6 +97,28 @@ void find_outliers(std::span<const Provenance> members, double factor, GroupVerd
       if (outlier || !members[i].has_state) break;
       outlier = excess_of(members, i, gauge, verdict.step_work, factor);
     }
+  }
+}
+
+// Other data may explain an update beyond the limit, so it only counts less. Other optimizer
+// settings explain it better, and it is left out. On probation, the root of the limit applies.
+void bound_influence(std::span<const Provenance> members, GroupVerdict& verdict) {
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    MemberVerdict& one = verdict.members[i];
+    const Influence influence = influence_of(members, i);
+    if (influence.limit == 0) continue;
+    one.batch_share = influence.batch_share;
+    const double usual = references_for(members, i, update_gauge, verdict.step_work).of_group;
+    one.norm_limit = influence.limit * usual;
+    one.update_ratio = usual > 0 ? members[i].gauges[update_gauge].now.norm / usual : 0;
+    const bool is_too_large = is_on_probation(members[i].strikes)
+                                  ? one.update_ratio > std::sqrt(influence.limit)
+                                  : one.update_ratio > influence.limit && influence.has_odd_setup;
+    if (!one.outlier && is_too_large) one.outlier = Excess{update_gauge, one.update_ratio};
+    if (one.update_ratio > influence.limit) one.update_share = influence.limit / one.update_ratio;
+    if (one.update_ratio > 0)
+      one.conduct = one.update_share < 1 ? Conduct::beyond_limit : Conduct::normal;
+    if (one.outlier && one.outlier->gauge == update_gauge) one.conduct = Conduct::outlier;
   }
 }
 
@@ -133,9 +165,9 @@ void assign_weights(std::span<const Provenance> members, Averaged what, GroupVer
     MemberVerdict& one = verdict.members[i];
     const bool is_replica = what == Averaged::state && members[i].sketch;
     if (!members[i].has_state || one.outlier || (is_replica && !one.gives_state)) continue;
-    one.factor = 1;
-    if (is_stale(i)) setback += members[i].weight * one.missed;
-    if (!is_stale(i)) fresh_weight += members[i].weight;
+    one.factor = one.batch_share * one.update_share;
+    if (is_stale(i)) setback += one.factor * members[i].weight * one.missed;
+    if (!is_stale(i)) fresh_weight += one.factor * members[i].weight;
   }
   if (fresh_weight == 0 || setback <= greatest_setback * fresh_weight) return;
   for (std::size_t i = 0; i < members.size(); ++i) {
@@ -161,7 +193,10 @@ GroupVerdict verdict_on(std::span<const Provenance> members, const VerdictRules&
   if (verdict.step_work == 0) {  // right after a resume
     for (const Provenance& member : members) verdict.step_work += member.weight;
   }
-  if (rules.outlier_factor > 0) find_outliers(members, rules.outlier_factor, verdict);
+  if (rules.outlier_factor > 0) {
+    find_outliers(members, rules.outlier_factor, verdict);
+    bound_influence(members, verdict);
+  }
   compare_states(members, rules, verdict);
   assign_weights(members, rules.what, verdict);
   return verdict;

@@ -3,7 +3,8 @@
 // weighted mean. Pure.
 //
 // There are two rules. The state with the most work behind it wins. A contribution whose norm is
-// far above the others' and the run's recent ones is left out.
+// far above the others' and the run's recent ones is left out. In auto mode, influence.hpp adds
+// bounds for those that are let in.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "average/influence.hpp"
 #include "base/provenance.hpp"
 #include "moshpit/run_plan.hpp"
 
@@ -28,6 +30,12 @@ struct MemberVerdict {
   bool is_in_line = false;   // its state is as good as the best one, and agrees with it
   bool gives_state = false;  // its replica goes into an average of replicas
   double factor = 0;         // of its weight
+  // Only in auto mode. The factor includes both shares.
+  Conduct conduct = Conduct::unknown;
+  double update_ratio = 0;  // its update over the group's usual one
+  double norm_limit = 0;    // of its update, at its whole weight; 0: none
+  double batch_share = 1;
+  double update_share = 1;
 };
 
 struct GroupVerdict {

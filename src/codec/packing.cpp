@@ -1,10 +1,15 @@
 #include "codec/packing.hpp"
 
+#include <algorithm>
+#include <bit>
+
 #include "base/assert.hpp"
 #include "base/chunk_layout.hpp"
 #include "base/codec_traits.hpp"
 #include "base/wide_vectors.hpp"
 #include "codec/chunk_packer.hpp"
+#include "codec/few_bits.hpp"
+#include "codec/int4.hpp"
 #include "codec/zero_masks.hpp"
 
 namespace moshpit {
@@ -23,6 +28,23 @@ void carry_over(const Carry& carry, std::span<const float> sum, const ChunkPacke
       residual[i] = of_residual * residual[i] + of_sum * sum[i];
   });
   rounded.unpack_latest(-carry.of_error, residual, residual);
+}
+
+struct ScaleLayout {
+  std::size_t values;  // that share a scale
+  std::size_t stride;  // in bytes, from one scale to the next
+  double rms;          // of normal values, in units of their scale
+};
+
+ScaleLayout scale_layout_of(Codec codec) {
+  if (codec == Codec::int8) return {codec_block, sizeof(float), 40};
+  if (codec == Codec::int4) return {int4_block, int4_block_size, 2.7};
+  return {few_bits_block, few_bits_size(codec, few_bits_block), codec == Codec::int2 ? 1.9 : 1};
+}
+
+double scale_at(Codec codec, ByteView bytes) {
+  if (codec != Codec::int8) return load_few_bits_scale(bytes.data());  // int4 has bf16 too
+  return std::bit_cast<float>(read_little_endian<std::uint32_t>(bytes));
 }
 
 }  // namespace
@@ -76,6 +98,25 @@ bool is_packed(const ChunkShape& shape, Codec codec, ByteView bytes) {
     next = block + 1;
   }
   return true;
+}
+
+// The rotation of n values divides their squared norm by n.
+double packed_squares(const ChunkShape& shape, Codec codec, ByteView bytes) {
+  const ScaleLayout layout = scale_layout_of(codec);
+  bytes = bytes.subspan(seed_size);
+  double squares = 0;
+  for (const Stretch& one : stretches_of(shape)) {
+    const std::size_t padded = one.padded();
+    for (std::size_t first = 0; first < padded; first += layout.values) {
+      const double scale = scale_at(codec, bytes.subspan(first / layout.values * layout.stride));
+      const std::size_t rotated =
+          std::min(Rotation::block, padded - first + first % Rotation::block);
+      squares +=
+          scale * scale * static_cast<double>(rotated * std::min(layout.values, padded - first));
+    }
+    bytes = bytes.subspan(encoded_size(codec, padded));
+  }
+  return layout.rms * layout.rms * squares;
 }
 
 void unpack(ChunkTensors tensors, const WeightedChunk& chunk, std::span<const float> from,

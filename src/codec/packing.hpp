@@ -30,6 +30,10 @@ Packed packed_zeros(std::span<const ChunkShape> shapes, Codec codec);
 // Whether foreign bytes are a packed chunk of this shape. If so, they unpack to finite values.
 bool is_packed(const ChunkShape& shape, Codec codec, ByteView bytes);
 
+// The squared norm, estimated from the scales alone: exact in int1, and otherwise for values that
+// the rotation has made normal. No bits can make it 12 times larger. Requires: is_packed().
+double packed_squares(const ChunkShape& shape, Codec codec, ByteView bytes);
+
 // out = from + factor * chunk. `from` may be `out`, or empty for zeros. Requires: is_packed().
 void unpack(ChunkTensors tensors, const WeightedChunk& chunk, std::span<const float> from,
             std::span<float> out);

@@ -105,7 +105,8 @@ Reunion::Step AttendanceDriver::step_begins(const StepRequest& request, Admissio
   Reunion::Step step = reunion_.step_begins(request);
   if (request.submission->change.empty()) return step;
   const std::vector<PeerId> neighbors = sites_.proximity().neighbors();
-  admission.introduce(step.news, short_names_of(neighbors), server_.period_asked_for());
+  admission.introduce(step.news, short_names_of(neighbors), server_.period_asked_for(),
+                      progress_.optimizer_settings());
   return step;
 }
 

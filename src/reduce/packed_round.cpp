@@ -1,5 +1,7 @@
 #include "reduce/packed_round.hpp"
 
+#include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "reduce/mean.hpp"
@@ -48,6 +50,22 @@ Frame PackedRound::site_mean(const Collection& collection, ChunkHeader header) {
   return {chunk_frame(header), mean.bytes};
 }
 
+// A member that keeps to its group's verdict never comes near the bound.
+double PackedRound::bounded_weight(std::size_t member, std::size_t chunk,
+                                   const WeightedChunk& sent) {
+  if (member >= vector_->bounds.size()) return sent.weight;
+  const InfluenceBound& bound = vector_->bounds[member];
+  const double weight = std::min(sent.weight, bound.weight);
+  if (weight == 0 || bound.weighted_norm == 0) return weight;
+  Spent& spent = spent_[member];
+  spent.total -= spent.by_chunk[chunk];  // a take-over can make a mean again
+  const double left = std::max(0.0, bound.weighted_norm * bound.weighted_norm - spent.total);
+  const double squares =
+      weight * weight * packed_squares(shape_of(chunk), sent.codec, sent.encoded);
+  spent.total += spent.by_chunk[chunk] = std::min(squares, left);
+  return squares <= left ? weight : weight * std::sqrt(left / squares);
+}
+
 PackedChunk PackedRound::mean_of(const Collection& collection, ChunkHeader& header, Reduction how) {
   const std::size_t chunk = header.chunk;
   std::vector<WeightedChunk> all;
@@ -57,6 +75,9 @@ PackedChunk PackedRound::mean_of(const Collection& collection, ChunkHeader& head
     const auto sent = decode_chunk(frame);  // this member's frame is empty
     all.push_back(sent ? term_of(*sent)
                        : WeightedChunk{own.codec, own.bytes.view(), vector_->weights[chunk]});
+    if (sent && sent->header.kind == ChunkKind::contribution) {
+      all.back().weight = bounded_weight(member, chunk, all.back());
+    }
     total += all.back().weight;
   }
   header.weight = mean_weight(all, header.contributors.count(), weight_limit_);

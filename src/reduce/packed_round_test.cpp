@@ -60,6 +60,36 @@ TEST(PackedRound, TheResidualOfAnOwnerWithoutWeightIsAddedToTheMean) {
   EXPECT_TRUE(table.result(1).owner_residuals[0].empty());
 }
 
+TEST(PackedRound, TheOwnerBoundsAMemberByWhatItSent) {
+  const auto mean_with = [](float value, double weight) {
+    Member owner = packed_member(1, Codec::int8, 1);
+    owner.bounds.assign(2, {1, 4 * std::sqrt(double{packed_length})});
+    RoundTable table({owner, packed_member(value, Codec::int1, weight)}, {true, false}, 1e6,
+                     Codec::int8);
+    Random random(1);
+    table.finish(random);
+    return norm_of(mean_at(table, 0)) / std::sqrt(packed_length);
+  };
+  EXPECT_NEAR(mean_with(3, 1), 1.6, 0.2);  // one bit shortens it by a third
+  EXPECT_NEAR(mean_with(3, 1000), mean_with(3, 1), 1e-6);
+  EXPECT_LT(mean_with(1e6, 1), 5);
+}
+
+TEST(PackedRound, TheScalesTellTheNormInEveryCodec) {
+  Random random(1);
+  std::vector<float> values(1000);
+  for (float& value : values) value = static_cast<float>(random.normal());
+  const std::array<std::size_t, 3> starts{0, 20, 700};
+  const ChunkShape shape{{starts, 0}, values.size()};
+  for (const Codec codec : {Codec::int1, Codec::int2, Codec::int4, Codec::int8}) {
+    const PackedChunk chunk = pack(shape.tensors, values, codec, 1).value();
+    std::vector<float> sent(values.size());
+    add_packed(shape.tensors, {codec, chunk.bytes.view(), 1}, sent);
+    const double estimate = std::sqrt(packed_squares(shape, codec, chunk.bytes.view()));
+    EXPECT_NEAR(estimate / norm_of(sent), 1, 0.2) << name_of(codec);
+  }
+}
+
 TEST(PackedRound, AMalformedChunkIsRefusedAndItsSenderNamed) {
   Member bad = packed_member(100, Codec::int8, 1);
   bad.packed.chunks[0].codec = Codec::int1;

@@ -132,6 +132,8 @@ Bytes encode(const Provenance& provenance) {
   message.set_is_mean(provenance.is_mean);
   message.set_brings_state(provenance.brings_state);
   message.set_saw_apart(provenance.saw_apart);
+  message.set_strikes(provenance.strikes);
+  message.set_setup(provenance.setup);
   message.set_ends_run(provenance.ends_run);
   message.set_is_check(provenance.is_check);
   if (provenance.tempo) write_tempo(*provenance.tempo, *message.mutable_tempo());
@@ -164,6 +166,8 @@ std::optional<Provenance> decode_provenance(ByteView bytes) {
   provenance.is_mean = message.is_mean();
   provenance.brings_state = message.brings_state();
   provenance.saw_apart = message.saw_apart();
+  provenance.strikes = message.strikes();
+  provenance.setup = static_cast<std::uint16_t>(message.setup());
   provenance.ends_run = message.ends_run();
   provenance.is_check = message.is_check();
   provenance.tempo = read_tempo(message.tempo());

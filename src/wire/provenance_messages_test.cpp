@@ -42,6 +42,8 @@ TEST(ProvenanceMessage, TheLongestOfAutoModeFitsIntoANote) {
       Tempo{.costs = {}, .position = most, .all_end = true, .is_edited = true, .batch = 1};
   provenance.anchors = {std::vector(AnchorNews::most_kept, most), most, most - 1};
   provenance.neighbors.assign(most_neighbors, 0x1234);
+  provenance.strikes = 24;
+  provenance.setup = 0xffff;
   const Bytes sent = encode(provenance);
   EXPECT_LE(sent.size() + 40, member_note_limit) << "with room for the numbers that are 0 here";
   const Provenance received = decode_provenance(sent).value();

@@ -1,0 +1,32 @@
+// The rules of auto mode that bound a member's influence by its group's. They follow the verdict
+// on single updates (verdict.hpp), and like it they depend only on the notes. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+
+#include "base/provenance.hpp"
+
+namespace moshpit {
+
+struct Influence {
+  // The most times the group's usual update that this member's may be, at full weight.
+  double limit = 0;
+  double batch_share = 1;      // of its batch size that is believed
+  bool has_odd_setup = false;  // most members have the same optimizer settings, and it has others
+};
+
+// Nothing is bounded, with a limit of 0, outside auto mode and after a grid's first round.
+Influence influence_of(std::span<const Provenance> members, std::size_t member);
+
+// Provenance::strikes rises with each update beyond the limit, and falls with each other one.
+enum class Conduct : std::uint8_t { unknown, normal, beyond_limit, outlier };
+
+std::uint32_t strikes_after(std::uint32_t strikes, Conduct conduct);
+// Its updates have been too large for some time, and the user should know.
+bool is_lasting(std::uint32_t strikes);
+// It has been an outlier repeatedly, so it must look like the others again before it counts.
+bool is_on_probation(std::uint32_t strikes);
+
+}  // namespace moshpit

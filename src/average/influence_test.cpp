@@ -1,0 +1,81 @@
+#include "average/influence.hpp"
+
+#include <gtest/gtest.h>
+
+#include "average/verdict.hpp"
+
+namespace moshpit {
+namespace {
+
+Provenance auto_member(double norm, float steps = 1, float batch = 32) {
+  Provenance member;
+  member.gauges[update_gauge].now = {norm, steps};
+  member.weight = double{steps} * batch;
+  member.tempo = Tempo{.costs = {}, .stride = {.steps = steps}, .batch = batch};
+  return member;
+}
+
+// Beside so many members with updates of norm 1.
+MemberVerdict verdict_beside(const Provenance& member, std::size_t others = 3) {
+  std::vector members(others, auto_member(1));
+  members.push_back(member);
+  return verdict_on(members, {Averaged::change, 20}).members.back();
+}
+
+TEST(Influence, ALargeUpdateCountsLess) {
+  EXPECT_EQ(verdict_beside(auto_member(4)).factor, 1);
+  EXPECT_EQ(verdict_beside(auto_member(16)).factor, 0.25);
+  EXPECT_EQ(verdict_beside(auto_member(0)).norm_limit, 4);  // whatever it claims
+}
+
+TEST(Influence, OtherDataFasterDevicesAndOtherBatchesKeepTheirWeight) {
+  EXPECT_EQ(verdict_beside(auto_member(15), 15).factor, 1);
+  EXPECT_EQ(verdict_beside(auto_member(200, 20)).factor, 1);
+  EXPECT_EQ(verdict_beside(auto_member(8, 1, 1)).factor, 1);
+  EXPECT_EQ(verdict_beside(auto_member(1, 1, 64 * 32)).factor, 1);
+}
+
+TEST(Influence, TokensCountAsTheUsualBatchUnlessTwoMembersDisagree) {
+  EXPECT_DOUBLE_EQ(verdict_beside(auto_member(1, 1, 32'000)).factor, 0.001);
+  EXPECT_EQ(verdict_beside(auto_member(1, 1, 32'000), 1).factor, 1);
+}
+
+TEST(Influence, OtherSettingsThanMostMembersHaveLeaveALargeUpdateOut) {
+  const auto factor_of_last = [](double norm, const std::vector<std::uint16_t>& setups) {
+    std::vector members(setups.size(), auto_member(1));
+    members.back() = auto_member(norm);
+    for (std::size_t i = 0; i < setups.size(); ++i) members[i].setup = setups[i];
+    return verdict_on(members, {Averaged::change, 20}).members.back().factor;
+  };
+  EXPECT_EQ(factor_of_last(8, {1, 1, 1, 3}), 0);
+  EXPECT_EQ(factor_of_last(4, {1, 1, 1, 3}), 1);
+  EXPECT_EQ(factor_of_last(8, {1, 1, 3, 3}), 0.5);
+  EXPECT_EQ(factor_of_last(8, {0, 0, 0, 3}), 0.5);
+}
+
+TEST(Influence, AProbationHoldsInTheLastAverage) {
+  Provenance member = auto_member(10);
+  member.tempo.reset();
+  EXPECT_EQ(verdict_beside(member).factor, 1);
+  member.strikes = 20;
+  EXPECT_EQ(verdict_beside(member).factor, 0);
+}
+
+TEST(Influence, OnlyRepeatedOutliersBeginAProbationAndNormalUpdatesEndIt) {
+  Provenance member = auto_member(0);
+  const auto counts = [&member](double norm) {
+    member.gauges[update_gauge].now.norm = norm;
+    const MemberVerdict verdict = verdict_beside(member);
+    member.strikes = strikes_after(member.strikes, verdict.conduct);
+    return verdict.factor > 0;
+  };
+  EXPECT_FALSE(counts(100));
+  for (int turn = 0; turn < 100; ++turn) EXPECT_TRUE(counts(10));
+  EXPECT_FALSE(counts(100));
+  for (int turn = 0; turn < 100; ++turn) EXPECT_FALSE(counts(3));
+  for (int turn = 0; turn < 13; ++turn) EXPECT_TRUE(counts(1));
+  EXPECT_TRUE(counts(3));
+}
+
+}  // namespace
+}  // namespace moshpit
