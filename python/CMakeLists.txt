@@ -61,7 +61,7 @@ endforeach()
 foreach(name examples learning fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
              auto optimizer_invite torch_state torch_conventions transformers troubled_peers resume
              data_position stopping framework_resume libraries numerics second_moments run_length
-             script_effects framework_length)
+             script_effects framework_length owner)
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
 endforeach()
 moshpit_package_test(python_current_suite pytorch test/suite_test.py)

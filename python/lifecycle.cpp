@@ -7,6 +7,7 @@
 
 #include "python/conversions.hpp"
 #include "python/module.hpp"
+#include "web/odd_members.hpp"
 
 namespace moshpit {
 namespace {
@@ -25,6 +26,19 @@ void fit_to_peer(Checkpoint& checkpoint, const PythonPeer& peer, std::uint64_t s
     return fit_checkpoint(checkpoint, peer, steps, folder.value_or("").string());
   }();
   if (!fitted) raise(fitted.error());
+}
+
+Checkpoint checkpoint_for(const std::optional<std::string>& invite,
+                          const std::optional<std::filesystem::path>& folder) {
+  const auto parsed = invite ? std::optional(value_or_raise(Invite::parse(*invite))) : std::nullopt;
+  auto loaded = value_or_raise([&] {
+    const Unlocked others_run;
+    return checkpoint_to_continue(parsed, folder.value_or("").string());
+  }());
+  for (const std::string& sentence : loaded.skipped) {
+    if (PyErr_WarnEx(PyExc_UserWarning, sentence.c_str(), 1) != 0) throw py::error_already_set();
+  }
+  return std::move(loaded.checkpoint);
 }
 
 // Views, which keep the checkpoint alive.
@@ -64,6 +78,7 @@ void add_course(py::module_& module) {
     return default_mode(invite ? std::optional(value_or_raise(Invite::parse(*invite)))
                                : std::nullopt);
   });
+  module.def("_checkpoint_to_continue", &checkpoint_for);
   module.def("_fit_checkpoint", &fit_to_peer);
   module.def("_optimizer_steps_at", &optimizer_steps_at);
   module.def("_find_invite", [] {
@@ -115,6 +130,11 @@ void add_lifecycle(py::module_& module) {
   add_course(module);
   add_bulletins(module);
   add_extras(module);
+  module.def("_odd_setups", [](const std::vector<MemberStatus>& members) {
+    std::vector<std::string> sentences;
+    for (const RunFinding& one : findings_on_setups(members)) sentences.push_back(one.sentence);
+    return sentences;
+  });
   module.def("_sections", &sections_of);
   module.def("_resized", &resized);
   py::class_<CheckpointPolicy>(module, "_CheckpointPolicy")

@@ -62,7 +62,11 @@ static const char* name_of_cause(ErrorCause cause) {
                              "unknown_invite",
                              "no_checkpoint",
                              "corrupt_checkpoints",
-                             "checkpoint_ahead"};
+                             "checkpoint_ahead",
+                             "proxy",
+                             "dismissed",
+                             "rolled_back",
+                             "rollback_failed"};
   return names.at(static_cast<std::size_t>(cause));
 }
 
@@ -211,4 +215,5 @@ PYBIND11_MODULE(_moshpit, module) {
   moshpit::add_trainer(module);
   moshpit::add_weights(module);
   moshpit::add_lifecycle(module);
+  moshpit::add_owner(module);
 }

@@ -284,6 +284,9 @@ void add_options(py::module_& module) {
   const auto set_identity = [](PeerOptions& options, const std::filesystem::path& file) {
     options.identity = file.string();
   };
+  const auto set_orders_folder = [](PeerOptions& options, const std::filesystem::path& folder) {
+    options.orders_folder = folder.string();
+  };
   py::class_<PeerOptions>(module, "PeerOptions",
                           "The keyword options of Peer.start_run() and join_run().")
       .def_readwrite("name", &PeerOptions::name)
@@ -292,6 +295,7 @@ void add_options(py::module_& module) {
       .def_readwrite("advertise", &PeerOptions::advertise)
       .def_readwrite("outbound_only", &PeerOptions::outbound_only)
       .def_property("identity", nullptr, set_identity)
+      .def_property("orders_folder", nullptr, set_orders_folder)
       .def_readwrite("place", &PeerOptions::place)
       .def_readwrite("observer", &PeerOptions::observer)
       .def_readwrite("comes_back", &PeerOptions::comes_back)
@@ -357,6 +361,7 @@ Options, here and in join_run():
                          host name
   site="lab-a"           in auto mode, machines of one site average among themselves first; by
                          default sites are found by measurement
+  orders_folder="DIR"    where to keep the orders of the run's owner, beside ~/.local/state
   place=3                a fixed position on the grid; by default the peer takes a free one
   observer=True          only watch the run, without averaging
   comes_back=True        this peer is rejoining the run, so retry for longer if no peer answers)")
@@ -406,6 +411,9 @@ step can run at a time. Do not call this while a Trainer uses the peer.)")
       .def("publish_data_digest", &Peer::publish_data_digest, py::arg("digest"), MayBlock(),
            "Publishes a 64-bit hash of this peer's first batches, which shows peers that read "
            "the same data.")
+      .def("publish_optimizer_settings", &Peer::publish_optimizer_settings, py::arg("settings"),
+           MayBlock(),
+           "Publishes words such as 'lr=0.001'. `moshpit status` names peers whose words differ.")
       .def("publish_checkpoint", &Peer::publish_checkpoint, py::arg("step"), MayBlock(),
            "Tells the live page that a checkpoint was just saved. save_checkpoint(folder, trainer) "
            "does this by itself.")

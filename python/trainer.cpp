@@ -152,6 +152,11 @@ std::vector<StepReport> after_batch(PythonTrainer& self, double samples,
                                    1) != 0) {
     throw py::error_already_set();
   }
+  while (
+      self.read([&] { return self.trainer().wait_while_paused(std::chrono::milliseconds(100)); })) {
+    self.show_warnings();
+    if (PyErr_CheckSignals() != 0) throw py::error_already_set();
+  }
   if (samples >= 0 && std::isfinite(samples)) {
     auto reports = working(&Trainer::after_batch)(self, samples, loss);
     self.is_over = reading(&Trainer::finished)(self);

@@ -17,13 +17,14 @@ from moshpit.trained_model import TrainedModel
 if TYPE_CHECKING:
     from moshpit.frameworks import attach
     from moshpit.optimizer import Optimizer
+    from moshpit.owner import Owner
     from moshpit.shared_folder import SharedFolder
     from moshpit.torch_model import TorchModel
     from moshpit.transformers_callback import TransformersCallback
     from moshpit.weights import load_state_dict
 
 __all__ = [
-    "ChunkReport", "DownloadProgress", "Optimizer", "attach",
+    "ChunkReport", "DownloadProgress", "Optimizer", "Owner", "attach",
     "Checkpoint", "Error", "LostPeer", "MemberStatus", "Peer", "RoundReport", "RunPlan",
     "SharedFolder", "Snapshot", "StepHandle", "StepOutcome", "StepReport", "TorchModel",
     "TrainedModel", "Trainer", "TrainingWarning", "TransformersCallback", "load_newest_checkpoint",
@@ -40,7 +41,7 @@ class Error(Exception):
 
     `code` is "invalid_argument", "refused", "unreachable", "address_in_use", "incompatible",
     "bad_data", "io" or "cancelled". `cause` tells some errors of one code apart, such as
-    "no_checkpoint" and "corrupt_checkpoints".
+    "no_checkpoint", "corrupt_checkpoints" and "dismissed" (by the run's owner).
     """
 
     def __init__(self, code: str, message: str, cause: str = "other") -> None:
@@ -67,6 +68,10 @@ def __getattr__(name: str) -> object:
     if name == "Optimizer":
         from moshpit.optimizer import Optimizer
         return Optimizer
+    if name == "Owner":
+        from moshpit.owner import Owner
+
+        return Owner
     if name == "SharedFolder":
         from moshpit.shared_folder import SharedFolder
         return SharedFolder

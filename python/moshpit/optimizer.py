@@ -8,8 +8,7 @@ from types import TracebackType
 from typing import Any, Callable, NamedTuple, Optional, TypeVar, Union
 
 import torch
-from torch.nn import DataParallel, Module
-from torch.nn.parallel import DistributedDataParallel
+from torch.nn import Module
 from torch.utils.data import Sampler
 
 from moshpit import Error
@@ -31,7 +30,7 @@ from moshpit._state.optimizer_list import OneOrMore, Optimizers, as_one
 from moshpit._step import advice
 from moshpit._step.ranks import Ranks, count_of_ranks
 from moshpit._step.schedule import Schedule
-from moshpit._step.stepped_model import RankedModel, SteppedModel, SteppedOptions
+from moshpit._step.stepped_model import RankedModel, SteppedModel, SteppedOptions, unwrapped
 from moshpit._step.weight_probe import WeightProbe
 
 T = TypeVar("T")
@@ -142,7 +141,7 @@ class Optimizer(Optimizers):
         self._feed = Feed(self._ranks)
         self._loop = LoopState(self.inner, self._schedule, self._feed, self._ranks)
         stepping = SteppedOptions(self._schedule, max_grad_norm, average_moments, also_average,
-                                  self._loop.encode)
+                                  self._loop.encode, self._loop.remembers, self._loop.roll_back)
         try:
             if scheduler is not None:
                 self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
@@ -303,9 +302,9 @@ class Optimizer(Optimizers):
         raise TypeError("A moshpit.Optimizer cannot be copied or pickled: save its state_dict().")
 
     def _wrap(self, model: Module, stepping: SteppedOptions) -> None:
-        self._model = (RankedModel(_unwrapped(model), self.inner, stepping, self._ranks)
+        self._model = (RankedModel(unwrapped(model), self.inner, stepping, self._ranks)
                        if self._ranks.is_distributed else
-                       SteppedModel(_unwrapped(model), self.inner, stepping))
+                       SteppedModel(unwrapped(model), self.inner, stepping))
         self._frozen = self._model._named.frozen()
         self._watch = BatchWatch(model, self._model._bus)
         self._patches.callback(self._watch.close)
@@ -348,6 +347,7 @@ class Optimizer(Optimizers):
         self._membership.start(timeout)
         self._feed.terms = self._membership.feed_terms(self.batch_size * self._ranks.count)
         self._feed.board.connect(self._membership.peer)
+        self._membership.on_new_peer = self._feed.board.connect
         if self._membership.saved_loop:
             self._loop.resume(self._membership.saved_loop, self._membership.owns_checkpoint())
 
@@ -387,8 +387,10 @@ class Optimizer(Optimizers):
             if self._schedule.own_steps:
                 self._probe.step_ended(self._model._wrapped.parameters())
                 self._model.edits.step_ended(self._model.watched())
-        except BaseException:
-            self._close(no_save_because="a step or a rank has failed")
+        except BaseException as error:
+            is_dismissed = isinstance(error, Error) and error.cause == "dismissed"
+            self._close(no_save_because="this machine may no longer take part" if is_dismissed
+                        else "a step or a rank has failed")
             raise
         finally:
             self._is_busy = False
@@ -408,7 +410,7 @@ class Optimizer(Optimizers):
         try:
             work()
             if not (signal or self._termination.is_requested):
-                membership.finish_if_due()
+                membership.finish_or_follow_owner()
         except Error:
             is_cut_short = self._termination.is_requested and not membership.is_complete
             if not is_cut_short:
@@ -490,10 +492,3 @@ def _calling(known: "weakref.ref[Optimizer]",
             method(optimizer, *arguments)
 
     return call
-
-
-def _unwrapped(model: Module) -> Module:
-    """Drops the prefix "module.", so that machines with and without DDP have the same names."""
-    inner: Any = getattr(model, "_orig_mod", model)
-    is_wrapper = isinstance(inner, (DistributedDataParallel, DataParallel))
-    return _unwrapped(inner.module) if is_wrapper else inner

@@ -2,12 +2,11 @@
 
 import fcntl
 import os
-from typing import Optional
 
 from moshpit import Error
 from moshpit._base import log
 from moshpit._folder.checkpoints import KEPT, Taken
-from moshpit._moshpit import Checkpoint, _typed_path, load_newest_checkpoint
+from moshpit._moshpit import _typed_path
 
 
 class OwnFolder:
@@ -30,15 +29,6 @@ class OwnFolder:
                                             "give each peer its own folder.") from None
         except OSError:
             pass  # the file system has no locks
-
-    def load(self) -> Optional[Checkpoint]:
-        """A damaged folder is only a warning, because another machine may have a good one."""
-        try:
-            return load_newest_checkpoint(self.path)
-        except Error as error:
-            if error.cause != "no_checkpoint":
-                log.warn(str(error))
-            return None
 
     def write(self, taken: Taken) -> None:
         log.logger.info("Saved the checkpoint %s.", taken.save(self.path, KEPT))

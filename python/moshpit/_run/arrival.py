@@ -6,10 +6,18 @@ from pathlib import Path
 from typing import Any, Optional, Union
 
 from moshpit import Error
-from moshpit._base.log import logger
+from moshpit._base.log import logger, warn
 from moshpit._base.waiting import interruptibly
 from moshpit._folder.own_folder import OwnFolder
-from moshpit._moshpit import Checkpoint, Peer, _Course, _decide, _default_mode, _fit_checkpoint
+from moshpit._moshpit import (
+    Checkpoint,
+    Peer,
+    _checkpoint_to_continue,
+    _Course,
+    _decide,
+    _default_mode,
+    _fit_checkpoint,
+)
 from moshpit._run.relayout import rearranged
 from moshpit._run.settings import RunSettings
 
@@ -30,14 +38,15 @@ def course_from(checkpoint: Optional[Checkpoint], settings: RunSettings,
 def arrive(settings: RunSettings, model: Any,
            folder: Optional[OwnFolder]) -> tuple[Peer, Optional[Checkpoint]]:
     """For a run without a shared folder. Returns the checkpoint to pass to Trainer."""
-    course, checkpoint = course_from(folder.load() if folder else None, settings, model)
+    path = folder.path if folder else None
+    course, checkpoint = course_from(_load(settings.invite, path), settings, model)
     if checkpoint or course.action == "join":
         (logger.warning if course.has_changes else logger.info)("%s", course.reason)
-    peer = _open(course, settings, model)
-    if folder and checkpoint:
-        with contextlib.ExitStack() as undo, _naming(folder.path):
+    peer = _open(course, settings, model, path)
+    if checkpoint:
+        with contextlib.ExitStack() as undo, _naming(path):
             undo.callback(peer.leave)
-            _fit_checkpoint(checkpoint, peer, settings.length.planned_steps, folder.path)
+            _fit_checkpoint(checkpoint, peer, settings.length.planned_steps, path)
             undo.pop_all()
     if folder and checkpoint and peer.started_the_run:
         logger.info("Resumed the run from the checkpoint in %s.", folder.path)
@@ -46,8 +55,22 @@ def arrive(settings: RunSettings, model: Any,
     return peer, checkpoint
 
 
-def _open(course: _Course, settings: RunSettings, model: Any) -> Peer:
+def _load(invite: Optional[str], folder: Optional[Path]) -> Optional[Checkpoint]:
+    """A damaged folder is only a warning, because another machine may have a good one."""
+    try:
+        return _checkpoint_to_continue(invite, folder)
+    except Error as error:
+        if error.cause == "rollback_failed":
+            raise
+        if error.cause != "no_checkpoint":
+            warn(str(error))
+        return None
+
+
+def _open(course: _Course, settings: RunSettings, model: Any, folder: Optional[Path]) -> Peer:
     options, other_default = settings.peer_options, None
+    if folder:
+        options = {**options, "orders_folder": folder}
     if course.action == "start" and options.get("outbound_only"):
         raise Error("invalid_argument", "A peer with outbound_only=True cannot start a run, "
                                         "because nobody could join: pass an invite as `run`, "

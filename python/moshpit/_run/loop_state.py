@@ -55,6 +55,19 @@ class LoopState:
         if name in self._of_other["on_device"]:
             self._saved_on_device[name] = self._of_other["on_device"][name]
 
+    def remembers(self) -> bool:
+        return bool(self._objects)
+
+    def roll_back(self, data: Optional[bytes]) -> None:
+        """The data go on where they are, so the run does not repeat the batches that harmed it."""
+        state = extra_state.decode(data) if data else {"objects": {}}
+        self._saved, self._saved_on_device = state["objects"], state.get("on_device", {})
+        for name, stateful in self._objects.items():
+            if name not in self._saved:
+                log.warn(f"No other peer has sent its '{name}', so on this machine it keeps its "
+                         "state from before the rollback.")
+            self.remember(name, stateful)
+
     def encode(self) -> bytes:
         """All ranks call this together."""
         objects = {name: one.state_dict() for name, one in self._objects.items()}

@@ -6,7 +6,8 @@ import secrets
 import sys
 import time
 import weakref
-from typing import Any, Optional
+from collections.abc import Iterator
+from typing import Any, Callable, Optional
 
 import torch
 
@@ -24,7 +25,9 @@ from moshpit._moshpit import (
     Trainer,
     _describe_final_model,
     _download_extras,
+    _is_stopped,
     _offer_extras,
+    _raise_dismissal,
 )
 from moshpit._run.arrival import arrive, course_from
 from moshpit._run.length import steps_per_period
@@ -43,6 +46,15 @@ def _shares_of(uses: list[dict[str, float]], prefix: str) -> dict[str, float]:
     total = sum(sum(use.values()) for use in uses)
     names = {kind: "goodput" if kind == "training" else f"lost_{kind}" for kind in uses[0]}
     return {prefix + name: sum(use[kind] for use in uses) / total for kind, name in names.items()}
+
+
+@contextlib.contextmanager
+def _until_rollback() -> Iterator[None]:
+    try:
+        yield
+    except Error as error:
+        if error.cause != "rolled_back":
+            raise
 
 
 class Membership:
@@ -70,14 +82,52 @@ class Membership:
         self._digest = 0  # until another peer turns out to have it too
         self._began = time.monotonic()
         self._waited = 0.0
+        self._timeout = 0.0
+        self._first_settings = model.first_settings()
+        self.on_new_peer: Callable[[Peer], None] = lambda _: None  # after a rollback
 
     def start(self, timeout: float) -> None:
         """Starts, joins or resumes the run, whichever is due."""
-        self.is_starting = True
+        self.is_starting, self._timeout = True, timeout
         try:
-            self._start(timeout)
+            while not self._start_unless_rolled_back():
+                self._drop_run()
         finally:
             self.is_starting = False
+
+    def _start_unless_rolled_back(self) -> bool:
+        with _until_rollback():
+            self._start(self._timeout)
+            return True
+        return False
+
+    def _drop_run(self) -> None:
+        """A checkpoint that is being written must be there before the old ones are moved away."""
+        logger.warning("The owner has rolled the run back. Entering it again.")
+        if self._saver:
+            self._saver.wait()
+        if self._monitor:
+            self._monitor.stop()
+        if self._own:
+            self._own.close()
+        self.interrupt()
+        if hasattr(self, "trainer"):
+            del self.trainer
+            self._relay.rewind()
+        self._saver, self._loss, self._last_step = None, None, self._length.steps
+
+    def finish_or_follow_owner(self) -> None:
+        """Raises Error if the owner has removed this member. After a rollback it enters again."""
+        while True:
+            with _until_rollback():
+                _raise_dismissal(self.peer)
+                return self._finish_if_due()
+            self._drop_run()
+            self.start(self._timeout)
+            self.on_new_peer(self.peer)
+            needs_loop = self._relay.remembers() and not self.peer.started_the_run
+            self._relay.after_rollback(
+                self.saved_loop or (self.download_loop(self._timeout) if needs_loop else None))
 
     def owns_checkpoint(self) -> bool:
         """In a shared folder, only one machine may go on with the data of the one that saved."""
@@ -136,7 +186,7 @@ class Membership:
         self._warn_of_same_batches()
         if self._saver and not self.peer.has_left():
             self._saver.keep(self.trainer, self._position())
-        if self._monitor.extras_are_wanted:
+        if self._monitor.extras_are_wanted and not self.peer.has_left():
             self._monitor.extras_are_wanted = False
             _offer_extras(self.peer, self._relay.loop_state())
 
@@ -145,7 +195,7 @@ class Membership:
             self._last_step = self.steps_done()
             self.trainer.end_run()
 
-    def finish_if_due(self) -> None:
+    def _finish_if_due(self) -> None:
         """Makes the run's last averaging steps, after which all peers hold the same model."""
         assert self._monitor is not None
         steps = self._length.steps
@@ -176,8 +226,9 @@ class Membership:
                            "use another folder or invite.", length.argument())
         amount = (f"{self.trainer.samples():.0f} samples" if length.samples else
                   f"{self._last_step} steps")
+        who = "its owner" if _is_stopped(self.peer) else "a script"
         logger.info("The run is complete after %s%s. %s", amount,
-                    ", because a script has ended it" if self._last_step < length.steps else "",
+                    f", because {who} has ended it" if self._last_step < length.steps else "",
                     origin)
         if (throughput := self.trainer._throughput()[1]) > 1:
             logger.info("Throughput: %.1f times the fastest machine's samples a second.",
@@ -264,6 +315,7 @@ class Membership:
             print(f"moshpit: {how}{self.peer.invite()}", file=sys.stderr, flush=True)
         if self._settings.page is not None:
             logger.info("Live page: %s", self.peer.serve_page(self._settings.page))
+        self.peer.publish_optimizer_settings(self._first_settings)
         self._monitor = Monitor(self.peer)
         self.trainer = Trainer(self.peer, self._relay, checkpoint, timeout)
         self.saved_loop = restore(checkpoint, self._relay) if checkpoint else b""

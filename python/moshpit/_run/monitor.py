@@ -7,7 +7,15 @@ import weakref
 from typing import Optional
 
 from moshpit._base.log import logger
-from moshpit._moshpit import DownloadProgress, MemberStatus, Peer, StepReport, _extras_are_wanted
+from moshpit._moshpit import (
+    DownloadProgress,
+    MemberStatus,
+    Peer,
+    StepReport,
+    _extras_are_wanted,
+    _is_paused,
+    _odd_setups,
+)
 
 _TICK = 0.5  # seconds
 _LOOKUP_PER_PEER = 0.25  # seconds between two lookups of the members, for each of them
@@ -31,6 +39,7 @@ class Monitor:
         self._others: dict[str, Optional[MemberStatus]] = {}
         self._lost_at: dict[str, int] = {}  # their records outlive them
         self._digests: dict[int, str] = {}
+        self._odd_setups: set[str] = set()  # that have been logged
         self._steps_alone = 0
         self._partition = self._helper_trouble = ""  # the latest message about one
         self._said_at: dict[str, float] = {}
@@ -85,6 +94,10 @@ class Monitor:
         if self._id not in members:  # the lookup failed, or this peer has published nothing yet
             return
         with self._lock:
+            for sentence in _odd_setups(list(members.values())):
+                if sentence not in self._odd_setups:
+                    self._odd_setups.add(sentence)
+                    logger.warning("%s", sentence)
             for member in members.values():
                 if member.data_digest and member.id != self._id:
                     self._digests[member.data_digest] = member.id
@@ -142,7 +155,7 @@ class Monitor:
             self._helper_trouble = snapshot.helper_trouble
             logger.warning("%s", self._helper_trouble or "A helper is in use again.")
         since = self.waits_since
-        if since is not None:
+        if since is not None and not _is_paused(peer):
             self._tell_of_wait(peer, time.monotonic() - since)
         return True
 

@@ -41,7 +41,7 @@ class RunSettings:
             raise Error("invalid_argument", f"run='{self.folder}' is a shared folder, which gets "
                                             "the checkpoints: leave out `checkpoints`.")
         self.peer_options = {key: value for key, value in keywords.items()
-                             if _is_field(PeerOptions, key)}
+                             if _is_field(PeerOptions, key) and key != "orders_folder"}
         self._fields = {key: value for key, value in keywords.items() if _is_field(RunPlan, key)}
         for key in sorted(keywords.keys() - self.peer_options.keys() - self._fields.keys()):
             raise TypeError(f"Optimizer() got an unknown argument '{key}': help(moshpit.Optimizer) "

@@ -161,7 +161,7 @@ class WrappedOptimizer:
 
     def settings(self, trained: dict[str, Tensor]) -> str:
         """The text does not depend on the order of groups or parameters."""
-        texts = [_settings_of(group) for group in self.inner.param_groups]
+        texts = [settings_of(group) for group in self.inner.param_groups]
         by_parameter = {parameter: text for group, text in zip(self.inner.param_groups, texts)
                         for parameter in group["params"]}
         by_name = [by_parameter.get(trained[name], "") for name in sorted(trained)]
@@ -290,7 +290,7 @@ def is_a(value: object, class_name: str) -> bool:
     return any(kind.__name__ == class_name for kind in type(value).__mro__)
 
 
-def _settings_of(group: dict[str, Any]) -> str:
+def settings_of(group: dict[str, Any]) -> str:
     words = []
     for key in sorted(group, key=lambda key: (key != "lr", key)):
         value = group[key]

@@ -1,7 +1,7 @@
 """Relay: the model as the Trainer of an Optimizer sees it. It passes each call on to all ranks."""
 
 import types
-from typing import Any, Callable
+from typing import Any, Callable, Optional
 
 from moshpit._moshpit import RunPlan
 from moshpit._step.ranks import Ranks
@@ -42,6 +42,12 @@ class Relay:
 
     def loop_state(self) -> Any:
         return self._call("loop_state")
+
+    def rewind(self) -> None:
+        self._call("rewind")
+
+    def after_rollback(self, loop_state: Optional[bytes]) -> None:
+        self._call("after_rollback", loop_state)
 
     def copy_unshared_moments(self, to_optimizer: bool) -> None:
         self._call("copy_unshared_moments", to_optimizer)

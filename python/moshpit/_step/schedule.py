@@ -1,8 +1,10 @@
 """Schedule: steps learning rate schedulers by the run's step instead of this machine's batches."""
 
+import copy
 import warnings
 from typing import Any, Optional
 
+from torch import Tensor
 from torch.optim.lr_scheduler import ReduceLROnPlateau
 
 from moshpit import Error
@@ -44,6 +46,24 @@ class Schedule:
         for stepper in self._steppers:
             stepper.advance_to(self._step)
 
+    def rewind(self) -> None:
+        """Goes back to where the schedulers were added, because they can only step forward."""
+        self._step = 0
+        for stepper in reversed(self._steppers):
+            stepper.rewind()
+
+
+def _copied(values: dict[str, Any]) -> dict[str, Any]:
+    """Schedulers change lists and tensors in place. The parameters are left out."""
+    return {key: copy.copy(value) if isinstance(value, list) else
+            value.clone() if isinstance(value, Tensor) else value
+            for key, value in values.items() if key != "params"}
+
+
+def _with_nested(scheduler: Any) -> list[Any]:
+    return [scheduler, *(one for part in getattr(scheduler, "_schedulers", ())
+                         for one in _with_nested(part))]
+
 
 class _Stepper:
     """Takes a scheduler over, so that calls of its step() in the training loop do nothing."""
@@ -68,10 +88,20 @@ class _Stepper:
         self._called_at: Optional[int] = None
         self.at = max(getattr(scheduler, "last_epoch", 0), 0)
         self._has_stepped = False
+        self._first_at = self.at
+        self._first_states = [(one, _copied(vars(one))) for one in _with_nested(scheduler)]
+        self._first_groups = [_copied(group) for group in scheduler.optimizer.param_groups]
         method = "step_update" if self._is_of_timm and not scheduler.t_in_epochs else "step"
         self._step = getattr(type(scheduler), method)
         schedule.patches.override(scheduler, load_state_dict=lambda *_: None,
                                   **{method: lambda *each, **named: self._called(*each, **named)})
+
+    def rewind(self) -> None:
+        for scheduler, state in self._first_states:
+            vars(scheduler).update(_copied(state))
+        for group, first in zip(self.scheduler.optimizer.param_groups, self._first_groups):
+            group.update(_copied(first))
+        self.at, self._has_stepped = self._first_at, False
 
     def due_at(self, step: int) -> int:
         return int(step * self._schedule.pace) // self._every * self._times

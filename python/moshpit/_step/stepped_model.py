@@ -7,7 +7,8 @@ from typing import Any, Callable, NamedTuple, Optional
 
 import torch
 from torch import Tensor
-from torch.nn import Module
+from torch.nn import DataParallel, Module
+from torch.nn.parallel import DistributedDataParallel
 from torch.optim import Optimizer
 
 from moshpit import Error, RunPlan
@@ -18,7 +19,7 @@ from moshpit._state.device_pass import Weights
 from moshpit._state.frozen import sample_of
 from moshpit._state.layout import Entry
 from moshpit._state.optimizer_list import members_of, stepped_by
-from moshpit._state.optimizer_state import is_a
+from moshpit._state.optimizer_state import is_a, settings_of
 from moshpit._state.shards import gathered, is_sharded
 from moshpit._state.tensors import Vector, locations_of, release_pages
 from moshpit._step.clipping import Gradients
@@ -37,6 +38,8 @@ class SteppedOptions(NamedTuple):
     average_moments: bool
     also_average: Iterable[str]
     loop_state: Callable[[], bytes]
+    remembers: Callable[[], bool]  # any object of the script
+    roll_back_loop: Callable[[Optional[bytes]], None]
 
 
 class SteppedModel(TorchModel):
@@ -45,7 +48,8 @@ class SteppedModel(TorchModel):
     def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions) -> None:
         super().__init__(module, optimizer, options.average_moments,
                          also_average=options.also_average)
-        self.loop_state = options.loop_state
+        self.loop_state, self.remembers = options.loop_state, options.remembers
+        self._roll_back_loop = options.roll_back_loop
         self.warm_up = WarmUp(optimizer)
         self.is_whole = True  # each rank holds all values
         self._is_in_place = False  # see locate_parameters()
@@ -66,6 +70,23 @@ class SteppedModel(TorchModel):
             logger.info("The optimizer state stays on this machine%s, because %s.",
                         "" if self._selection.moments else " and starts anew after a restart",
                         self._wrapped.why_local)
+
+    def first_settings(self) -> str:
+        """For other peers to compare, so with the learning rate from before any schedule."""
+        kinds = [type(one).__name__ for one in members_of(self._wrapped.inner)]
+        groups = [{**group, "lr": group.get("initial_lr", group.get("lr"))}
+                  for group in self._wrapped.inner.param_groups]
+        return " ".join([*kinds, "; ".join(sorted({settings_of(group) for group in groups}))])
+
+    def rewind(self) -> None:
+        """Forgets what the steps since a rollback's checkpoint have taught the optimizer."""
+        self._schedule.rewind()
+        self.optimizer.state.clear()
+        self.warm_up = WarmUp(self._wrapped.inner)
+
+    def after_rollback(self, loop_state: Optional[bytes]) -> None:
+        self.warm_up.begin()
+        self._roll_back_loop(loop_state)
 
     def watched(self) -> list[Tensor]:
         """For edits: those that change only within step(). Only rank 0 has a Trainer to tell."""
@@ -225,6 +246,13 @@ class RankedModel(SteppedModel):
         module: Any
         for module in self._sharded:
             module.reshard()
+
+
+def unwrapped(model: Module) -> Module:
+    """Drops the prefix "module.", so that machines with and without DDP have the same names."""
+    inner: Any = getattr(model, "_orig_mod", model)
+    is_wrapper = isinstance(inner, (DistributedDataParallel, DataParallel))
+    return unwrapped(inner.module) if is_wrapper else inner
 
 
 def _refuse_other_sharding(parts: Iterable[object]) -> None:
