@@ -49,7 +49,8 @@ struct Diagnosis {
 Diagnosis explain_by_code(const Error& error, const std::string& start) {
   if (error.cause() == ErrorCause::proxy) {
     return {"proxy", "answers neither directly nor through the proxy. " + error.message(),
-            "Check https_proxy and no_proxy. If the proxy allows only port 443, use that port. " +
+            "Check https_proxy, all_proxy and no_proxy. If the proxy allows only port 443, use "
+            "that port. " +
                 start + "."};
   }
   switch (error.code()) {

@@ -22,8 +22,8 @@ Error with_failure_of(const Proxy& proxy, const Error& directly, const Error& by
   const std::string name = proxy.address() ? proxy.address()->text() + " " : "";
   const bool is_explained = directly.cause() == ErrorCause::connection_refused;
   return Error(ErrorCode::unreachable,
-               directly.message() + " The proxy " + name +
-                   "(https_proxy) failed: " + by_proxy.message() + ".",
+               directly.message() + " The proxy " + name + "(" + proxy.variable() +
+                   ") failed: " + by_proxy.message() + ".",
                is_explained ? directly.cause() : ErrorCause::proxy);
 }
 

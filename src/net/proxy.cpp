@@ -47,9 +47,16 @@ std::string_view without_http(std::string_view url) {
 }
 
 Result<Address> address_of_proxy(std::string_view url) {
+  const bool has_scheme = url.find("://") != std::string_view::npos;
+  const std::string lower = in_lower_case(url);
+  if (has_scheme && (lower.starts_with("socks") || lower.starts_with("https://"))) {
+    return Error(ErrorCode::invalid_argument,
+                 std::string(lower.starts_with("socks") ? "SOCKS" : "https://") +
+                     " proxies are not supported, so set https_proxy to an http:// one");
+  }
   const std::string_view rest = url.substr(url.rfind('@') + 1);
   const auto typed = typed_address(std::string(rest.substr(0, rest.find('/'))));
-  if (!typed || typed->host.empty() || url.find("://") != std::string_view::npos) {
+  if (!typed || typed->host.empty() || has_scheme) {
     return Error(ErrorCode::invalid_argument,
                  "it is not of the form http://[USER:PASSWORD@]HOST:PORT");
   }
@@ -58,8 +65,10 @@ Result<Address> address_of_proxy(std::string_view url) {
 
 std::string login_in(std::string_view url) {
   if (url.find('@') == std::string_view::npos) return "";
+  std::string login(url.substr(0, url.rfind('@')));
+  if (login.find(':') == std::string::npos) login += ':';
   std::vector<unsigned char> plain;
-  for (std::string_view rest = url.substr(0, url.rfind('@')); !rest.empty();) {
+  for (std::string_view rest = login; !rest.empty();) {
     const bool may_be_code = rest[0] == '%' && rest.size() > 2;
     const auto code = may_be_code ? number_of_digits(rest.substr(1, 2), 16) : std::nullopt;
     plain.push_back(static_cast<unsigned char>(code.value_or(rest[0])));
@@ -101,9 +110,14 @@ bool is_excepted_by(std::string rule, const Address& target) {
 }  // namespace
 
 std::optional<Proxy> Proxy::from_environment() {
-  const std::string url = first_variable({"https_proxy", "HTTPS_PROXY"});
-  if (url.empty()) return std::nullopt;
-  return Proxy(trimmed(url), first_variable({"no_proxy", "NO_PROXY"}));
+  for (const char* name : {"https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"}) {
+    const std::string url = first_variable({name});
+    if (url.empty()) continue;
+    Proxy proxy(trimmed(url), first_variable({"no_proxy", "NO_PROXY"}));
+    proxy.variable_ = name;
+    return proxy;
+  }
+  return std::nullopt;
 }
 
 Proxy::Proxy(std::string_view url, std::string exceptions)

@@ -1,5 +1,6 @@
 #include "net/proxy.hpp"
 
+#include <cstdlib>
 #include <gtest/gtest.h>
 
 #include "wire/proxy_reply.hpp"
@@ -13,10 +14,36 @@ TEST(Proxy, ReadsTheUsualUrls) {
     EXPECT_EQ(Proxy(url, "").address()->text(), "gate:3128") << url;
   }
   EXPECT_EQ(Proxy("http://[2001:db8::1]", "").address()->text(), "[2001:db8::1]:80");
-  EXPECT_FALSE(Proxy("socks5://gate:1080", "").address());
   EXPECT_EQ(Proxy("http://me:p%40ss@gate:1", "").request_for({"2001:db8::2", 7}),
             "CONNECT [2001:db8::2]:7 HTTP/1.1\r\nHost: [2001:db8::2]:7\r\nProxy-Authorization: "
             "Basic bWU6cEBzcw==\r\n\r\n");
+}
+
+TEST(Proxy, ALoginWithoutAPasswordHasAnEmptyOne) {
+  for (const char* url : {"http://me@gate:1", "me:@gate:1"})
+    EXPECT_TRUE(Proxy(url, "").request_for({"a", 7}).ends_with("Basic bWU6\r\n\r\n")) << url;
+}
+
+TEST(Proxy, RefusesAnotherKindByName) {
+  for (const auto& [url, name] : {std::pair("socks5h://me:secret@gate:1080", "SOCKS"),
+                                  {"SOCKS4://gate", "SOCKS"},
+                                  {"https://gate", "https://"}}) {
+    const std::string message = Proxy(url, "").address().error().message();
+    EXPECT_NE(message.find(name), std::string::npos) << message;
+    EXPECT_EQ(message.find("secret"), std::string::npos);
+  }
+}
+
+TEST(Proxy, ReadsTheVariablesInTheOrderOfCurl) {
+  const auto first_with = [](const std::vector<const char*>& names) {
+    for (const char* name : {"https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"})
+      unsetenv(name);
+    for (const char* name : names) setenv(name, "gate:1", 1);
+    std::exit(Proxy::from_environment().value().variable() == names.front() ? 0 : 1);
+  };
+  EXPECT_EXIT(first_with({"ALL_PROXY"}), testing::ExitedWithCode(0), "");
+  EXPECT_EXIT(first_with({"all_proxy", "ALL_PROXY"}), testing::ExitedWithCode(0), "");
+  EXPECT_EXIT(first_with({"HTTPS_PROXY", "all_proxy"}), testing::ExitedWithCode(0), "");
 }
 
 TEST(Proxy, RespectsNoProxy) {
@@ -41,6 +68,9 @@ TEST(Proxy, AReplyCountsWhenItIsComplete) {
     EXPECT_EQ(status(reply.substr(0, size)), 0);
   EXPECT_EQ(status(reply), 200);
   EXPECT_EQ(status("HTTP/1.1 407 Who?\n\n<html>"), 407);
+  const std::string interim = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 102 Processing\n\n";
+  EXPECT_EQ(status(interim), 0);
+  EXPECT_EQ(status(interim + reply), 200);
   EXPECT_EQ(status("SSH-2.0"), -1);
   EXPECT_EQ(status("HTTP/1.1 200 " + std::string(ProxyReply::size_limit, 'x')), -1);
 }

@@ -15,7 +15,7 @@ struct ProxyReply {
   bool has_connected() const { return status / 100 == 2; }
 };
 
-// Nothing if the bytes are no beginning of such a reply.
+// Nothing if the bytes are no beginning of such a reply. Interim ones (1xx) are skipped.
 std::optional<ProxyReply> decode_proxy_reply(ByteView bytes);
 
 }  // namespace moshpit

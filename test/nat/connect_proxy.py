@@ -15,6 +15,8 @@ class Proxy(http.server.BaseHTTPRequestHandler):
             self.send_error(407)
             return
         with socket.create_connection(tuple(self.path.rsplit(":", 1)), 5) as target:
+            self.send_response_only(100)
+            self.end_headers()
             self.send_response(200)
             self.end_headers()
             other = {self.connection: target, target: self.connection}
