@@ -23,6 +23,7 @@ int main(int argc, char** argv) {
       "  moshpit status INVITE               list the peers and their progress\n"
       "  moshpit watch INVITE                follow the run in a browser\n"
       "  moshpit doctor INVITE               find out why this machine cannot connect\n"
+      "  python -m moshpit check-gpu         try this machine's GPU with PyTorch\n"
       "Run 'moshpit COMMAND --help' for the options of a command.");
   program.name("moshpit");
   moshpit::Layers layers;

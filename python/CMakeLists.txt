@@ -28,6 +28,9 @@ if(NOT pybind11_FOUND OR NOT TARGET moshpit_web)
   return()
 endif()
 
+if(SKBUILD_SOABI)  # when cross-compiling, it is not that of the interpreter
+  set(Python_SOABI ${SKBUILD_SOABI})
+endif()
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 Python_add_library(moshpit_python MODULE WITH_SOABI ${sources})
 target_include_directories(moshpit_python PRIVATE ${PROJECT_SOURCE_DIR})
@@ -67,7 +70,7 @@ endforeach()
 moshpit_package_test(python_current_suite pytorch test/suite_test.py)
 moshpit_package_test(python_current_size pytorch ../lab/python/size/size_test.py)
 # script/test sets MOSHPIT_TEST_DEVICE for --cuda. The fake device cannot run other libraries' kernels.
-foreach(name same_as_pytorch numerics device device_packing optimizer auto torch_state)
+foreach(name same_as_pytorch numerics device device_packing optimizer auto torch_state gpu_check)
   moshpit_package_test(python_device_${name} pytorch test/${name}_test.py)
   set_property(TEST python_device_${name} APPEND PROPERTY ENVIRONMENT MOSHPIT_TEST_DEFAULT_DEVICE=fake)
 endforeach()

@@ -7,8 +7,18 @@ from pathlib import Path
 from typing import NoReturn
 
 
+def _check_gpu() -> int:
+    try:
+        from moshpit import _gpu_check
+    except ModuleNotFoundError as error:
+        sys.exit(f"moshpit: check-gpu needs PyTorch ({error}). Run: pip install torch")
+    return _gpu_check.main(sys.argv[2:])
+
+
 def main() -> NoReturn:
     """Replaces this process with the program, which thus gets its signals and sets its status."""
+    if sys.argv[1:2] == ["check-gpu"]:
+        sys.exit(_check_gpu())
     program = Path(__file__).parent / "bin" / "moshpit"
     # Python ignores these signals, and the program would inherit that.
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
