@@ -14,7 +14,8 @@ constexpr std::size_t read_at_once = 4;
 
 Task<> read_sheet(Directory& directory, SheetReader reader, DirectoryKey sheet,
                   std::vector<Record>& records) {
-  auto found = co_await (directory.*reader)(sheet);
+  auto reading = (directory.*reader)(sheet);  // g++ 15 crashes on this call inside co_await
+  auto found = co_await reading;
   records = std::move(found);
 }
 
