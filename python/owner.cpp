@@ -60,7 +60,8 @@ void add_owner(py::module_& module) {
            })
       .def("members",
            [](const Owner& owner) {
-             return value_or_raise(visiting(&Owner::members)(owner)).members;
+             const MemberList list = value_or_raise(visiting(&Owner::members)(owner));
+             return std::pair(list.members, list.is_reached);
            })
       .def("remove", visiting(&Owner::remove))
       .def("pause", visiting(&Owner::pause))

@@ -68,8 +68,14 @@ int list_members(const Owner& owner, const std::string& /*argument*/, const Outp
   if (!list) return output.fail(list.error());
   nlohmann::json members = nlohmann::json::array();
   for (const RunMember& member : list->members) members.push_back(json_of_member(member));
-  output.event(
-      {{"event", "members"}, {"order", list->order}, {"state", list->state}, {"members", members}});
+  output.event({{"event", "members"},
+                {"order", list->order},
+                {"state", list->state},
+                {"members", members},
+                {"reached", list->is_reached}});
+  if (!list->is_reached)
+    output.say(
+        "No meeting point answers, so it is unknown who is online, and no order was delivered.");
   if (list->state != "training") output.say("The run is " + list->state + ".");
   output.say(fmt::format("{:<16} {:<32} {}", "member", "invite", "machines online"));
   for (const RunMember& member : list->members) {

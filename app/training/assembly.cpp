@@ -79,6 +79,9 @@ Result<void> wait_for_members(Peer& peer, const Gathering& all, const Output& ou
   auto deadline = Clock::now() + all.patience;
   std::size_t last_seen = 0;
   while (!interrupt.requested()) {
+    // A rollback continues a run that had begun. The training loop follows the other orders.
+    const OwnerStatus owner = peer.owner_status();
+    if (owner.rollback > 0 || owner.is_stopped || owner.dismissal) return {};
     peer.publish_progress(0, 0);
     if (peer.newest_step() > all.steps_begun) return {};  // somebody has seen them all
     const auto members = present_members(peer);

@@ -333,9 +333,7 @@ int train(Peer& peer, Assignment assignment, const TrainingOptions& options, Iso
   if (!comes_late && !is_over(peer)) {
     const Gathering all{trainer->steps_begun(), renting_takes};
     const auto all_came = wait_for_members(peer, all, output, interrupt);
-    if (!all_came && !interrupt.requested()) {
-      return output.fail(peer.owner_status().dismissal.value_or(all_came.error()));
-    }
+    if (!all_came && !interrupt.requested()) return output.fail(all_came.error());
   }
   LocalWork work(peer, assignment, options, *std::move(trainer), isolation, output, interrupt);
   yield_to_network();

@@ -40,6 +40,7 @@ struct MemberList {
   std::uint64_t order = 0;  // the number of the latest one
   std::string state;        // "training", "paused" or "stopped"
   std::vector<RunMember> members{};
+  bool is_reached = false;  // a meeting point has answered, and has that order now
 };
 
 struct OrderReceipt {

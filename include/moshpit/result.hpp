@@ -36,8 +36,8 @@ enum class ErrorCause {
   corrupt_checkpoints,  // it has some, and all of them were read and are invalid
   checkpoint_ahead,     // of the run that this peer has joined
   proxy,                // neither a direct connection nor the HTTP proxy got through
-  dismissed,  // the run's owner has removed this member or stopped the run, or the invite has expired
-  rolled_back,      // the run's owner has rolled it back: enter it again (lifecycle.hpp)
+  dismissed,    // the owner has removed this member or stopped the run, or the invite has expired
+  rolled_back,  // the run's owner has rolled it back: enter it again (lifecycle.hpp)
   rollback_failed,  // this machine's files do not let it follow that
 };
 

@@ -73,8 +73,12 @@ class Owner:
 
     def members(self) -> list[Member]:
         """Returns everybody who was invited, with their machines that are online."""
+        members, is_reached = interruptibly(self._owner.members)
+        if not is_reached:
+            log.warn("No meeting point answers, so it is unknown who is online, and no order was "
+                     "delivered.")
         return [Member(one.name, one.is_helper, one.state, _date_of(one.expires), one.machines)
-                for one in interruptibly(self._owner.members)]
+                for one in members]
 
     def remove(self, name: str) -> Receipt:
         """Takes all machines of that name out of the run, and voids its invites so far."""
@@ -85,7 +89,7 @@ class Owner:
         return _give(self._owner.pause)
 
     def resume(self) -> Receipt:
-        """Ends a pause, like `moshpit continue`. After stop(), it lets machines start again."""
+        """Ends a pause, like `moshpit continue`. After stop(), it lets the run be extended."""
         return _give(self._owner.resume)
 
     def stop(self) -> Receipt:

@@ -11,7 +11,16 @@ import warnings
 import moshpit
 import torch
 from optimizer_invite_test import free_address
-from optimizer_runs import BATCH, TIMEOUT, OptimizerRuns, batch_of, forking, small_model, step, weights
+from optimizer_runs import (
+    BATCH,
+    TIMEOUT,
+    OptimizerRuns,
+    batch_of,
+    forking,
+    small_model,
+    step,
+    weights,
+)
 
 STEPS = 100_000
 

@@ -365,14 +365,14 @@ Result<void> CheckpointFolder::renumber(const Checkpoint& checkpoint) {
   return files_.sync_folder(folder_);
 }
 
-Result<void> CheckpointFolder::move_away_before(std::uint64_t rollback) {
+Result<void> CheckpointFolder::move_away_before(std::uint64_t rollback, const RunId& run) {
   const auto names = files_.names_in(folder_);
   if (!names) return names.error();
   const std::string subfolder = path(fmt::format("before-rollback-{}", rollback));
   for (const std::string& name : *names) {
     if (!is_name(name)) continue;
     const auto header = read_header(files_, path(name));
-    if (header && rollback_before(header->checkpoint) >= rollback) continue;
+    if (header && rollback_before(header->checkpoint, run) >= rollback) continue;
     auto done = files_.make_folder(subfolder);
     if (done) done = files_.rename(path(name), fmt::format("{}/{}", subfolder, name));
     if (!done) return done;

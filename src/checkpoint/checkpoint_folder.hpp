@@ -43,7 +43,7 @@ class CheckpointFolder {
   // removes the files of greater steps, which would be taken for newer ones.
   Result<void> renumber(const Checkpoint& checkpoint);
   // Moves the checkpoints from before that rollback into a subfolder, which no save touches.
-  Result<void> move_away_before(std::uint64_t rollback);
+  Result<void> move_away_before(std::uint64_t rollback, const RunId& run);
 
   Result<LoadedCheckpoint> load_newest();
   // Empty unless the newest checkpoint has diverged.

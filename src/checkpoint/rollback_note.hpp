@@ -10,9 +10,10 @@ namespace moshpit {
 
 inline constexpr const char* rollback_note = "rollback";
 
-// The number of that order; 0 if there was none.
-inline std::uint64_t rollback_before(const Checkpoint& checkpoint) {
+// The number of that order; 0 if there was none. Each run counts its own orders.
+inline std::uint64_t rollback_before(const Checkpoint& checkpoint, const RunId& run) {
   std::uint64_t order = 0;
+  if (checkpoint.run != run) return order;
   for (const auto& [name, value] : checkpoint.notes) {
     if (name == rollback_note) std::from_chars(value.data(), value.data() + value.size(), order);
   }

@@ -106,8 +106,8 @@ RealLoop::RealLoop(std::size_t processors) : driver_(std::make_unique<Driver>())
 RealLoop::~RealLoop() = default;
 
 std::uint64_t RealLoop::unix_time() {
-  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<std::uint64_t>(since_epoch / std::chrono::seconds(1));
+  const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(since_1970 / std::chrono::seconds(1));
 }
 
 Loop& RealLoop::loop() { return driver_->loop; }

@@ -76,7 +76,8 @@ bool is_removed(const Grant& grant, const Orders& orders) {
   return grant.role != GrantRole::owner && std::ranges::any_of(orders.removals, voids_it);
 }
 
-Authority::Authority(Ownership ownership) : ownership_(std::move(ownership)) {
+Authority::Authority(Ownership ownership, const Credentials& checker)
+    : ownership_(std::move(ownership)), checker_(&checker) {
   auto grant = decode_signed_grant(ownership_.grant);
   MOSHPIT_ASSERT(grant);
   grant_ = *std::move(grant);
@@ -87,7 +88,7 @@ Authority::Authority(Ownership ownership) : ownership_(std::move(ownership)) {
 OrderNews Authority::hear(ByteView signed_orders) {
   if (same_bytes(signed_orders, ownership_.orders)) return OrderNews::known;
   if (signed_orders.empty()) return OrderNews::outdated;
-  auto orders = verified_orders(*ownership_.grant_keys, ownership_.owner_key, signed_orders);
+  auto orders = verified_orders(*checker_, ownership_.owner_key, signed_orders);
   if (!orders) return OrderNews::forged;
   if (!supersedes(signed_orders, ownership_.orders)) return OrderNews::outdated;
   orders_ = *std::move(orders);
@@ -96,12 +97,12 @@ OrderNews Authority::hear(ByteView signed_orders) {
 }
 
 Badge Authority::badge(ByteView binding, Role role, const PeerId& self) const {
-  return {ownership_.grant, ownership_.grant_keys->sign(holders_statement(binding, role, self)),
+  return {ownership_.grant, ownership_.sign(holders_statement(binding, role, self)),
           ownership_.orders, rollback_, ownership_.machine};
 }
 
 std::optional<Grant> Authority::grant_of(const Hello& hello, ByteView binding, Role role) const {
-  const Credentials& checker = *ownership_.grant_keys;
+  const Credentials& checker = *checker_;
   auto grant = verified_grant(checker, ownership_.owner_key, hello.badge.grant);
   if (!grant) return std::nullopt;
   const bool keeps_to_role = grant->role == GrantRole::member ||

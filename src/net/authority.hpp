@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "moshpit/result.hpp"
+#include "net/credentials.hpp"
 #include "net/handshake.hpp"
 #include "net/membership.hpp"
 #include "wire/order_messages.hpp"
@@ -37,7 +38,8 @@ enum class OrderNews : std::uint8_t { adopted, known, outdated, forged };
 class Authority {
  public:
   // Requires: the grant is well-formed.
-  explicit Authority(Ownership ownership);
+  // `checker` is any peer's, and outlives this.
+  Authority(Ownership ownership, const Credentials& checker);
 
   OrderNews hear(ByteView signed_orders);
 
@@ -57,6 +59,7 @@ class Authority {
 
  private:
   Ownership ownership_;
+  const Credentials* checker_;
   Grant grant_;
   Orders orders_;
   std::uint64_t rollback_ = 0;

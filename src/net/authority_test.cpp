@@ -12,7 +12,9 @@ class AuthorityTest : public ::testing::Test {
   Authority authority_with(Grant grant, const Identity& signer) {
     auto keys = std::make_shared<const Identity>(Identity::ephemeral());
     grant.key = keys->public_key();
-    return Authority({owner.public_key(), signed_by(signer, grant), keys, [this] { return now; }});
+    const auto sign = [keys](ByteView statement) { return keys->sign(statement); };
+    return Authority({owner.public_key(), signed_by(signer, grant), sign, [this] { return now; }},
+                     stranger);
   }
 
   static Hello hello_of(const Authority& sender, std::string_view link = "link") {

@@ -4,23 +4,21 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "base/bytes.hpp"
 #include "moshpit/ids.hpp"
-#include "net/credentials.hpp"
 
 namespace moshpit {
 
 // Of a run that has an owner (authority.hpp).
 struct Ownership {
-  Bytes owner_key;                                // public
-  Bytes grant;                                    // this peer's, signed
-  std::shared_ptr<const Credentials> grant_keys;  // which all machines of one invite share
-  std::function<std::uint64_t()> unix_time;       // in seconds, for grants that expire
-  Bytes orders{};                                 // the latest that this machine has stored
+  Bytes owner_key;                      // public
+  Bytes grant;                          // this peer's, signed
+  std::function<Bytes(ByteView)> sign;  // with the grant's key, which an invite's machines share
+  std::function<std::uint64_t()> unix_time;  // in seconds, for grants that expire
+  Bytes orders{};                            // the latest that this machine has stored
   std::string machine{};
 };
 

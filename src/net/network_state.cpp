@@ -36,11 +36,11 @@ Network::State::State(Loop& the_loop, Transport& transport, const Credentials& t
       credentials(the_credentials),
       transport_(transport),
       membership_(std::move(membership)),
-      authority_(membership_.ownership),
       incarnation_(the_loop.random().next()),
       advertised_(!membership_.outbound_only),
       any_ended_(the_loop),
       tasks_(the_loop) {
+  if (membership_.ownership) authority_.emplace(*membership_.ownership, credentials);
   tasks_.spawn(accept_links());
   tasks_.spawn(look_after_links());
   tasks_.spawn(bury());

@@ -1,6 +1,5 @@
 #include "peer/order_store.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 #include <fmt/format.h>
 #include <string_view>
@@ -8,6 +7,7 @@
 
 #include "base/entropy.hpp"
 #include "checkpoint/file_system.hpp"
+#include "moshpit/typed_path.hpp"
 #include "net/authority.hpp"
 
 namespace moshpit {
@@ -18,10 +18,11 @@ constexpr std::string_view orders_mark = "moshpit orders 1\n";
 constexpr std::uint64_t orders_file_limit = std::uint64_t{64} << 10;
 
 std::string state_folder() {
-  const char* const state = std::getenv("XDG_STATE_HOME");
-  if (state != nullptr && *state == '/') return std::string(state) + "/moshpit";
-  const char* const home = std::getenv("HOME");
-  return home != nullptr && *home == '/' ? std::string(home) + "/.local/state/moshpit" : "";
+  for (const char* const place : {"$XDG_STATE_HOME/moshpit", "$HOME/.local/state/moshpit"}) {
+    const auto folder = typed_path(place);
+    if (folder && folder->starts_with('/')) return *folder;
+  }
+  return "";
 }
 
 bool is_there(const std::string& file) {

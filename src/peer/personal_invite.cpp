@@ -1,6 +1,5 @@
 #include "peer/personal_invite.hpp"
 
-#include <memory>
 #include <utility>
 
 #include "loop/real_loop.hpp"
@@ -24,14 +23,17 @@ Result<Membership> membership_from(const Invite& invite, const OrderStore& store
   if (!invite.personal) return membership;
   const PersonalPart& part = *invite.personal;
   if (part.private_key.size() != Identity::secret_size) return forged_invite();
-  const auto keys = std::make_shared<const Identity>(Identity::from_secret(part.private_key));
-  const auto grant = verified_grant(*keys, part.owner_key, part.grant);
-  if (!grant || grant->key != keys->public_key()) return forged_invite();
-  auto orders = store.load(*keys, part.owner_key);
+  const Identity keys = Identity::from_secret(part.private_key);
+  const auto grant = verified_grant(keys, part.owner_key, part.grant);
+  if (!grant || grant->key != keys.public_key()) return forged_invite();
+  auto orders = store.load(keys, part.owner_key);
   if (!orders) return orders.error();
-  membership.ownership = {part.owner_key,       part.grant,         keys,
+  const auto sign = [key = part.private_key](ByteView statement) {
+    return Identity::from_secret(key).sign(statement);
+  };
+  membership.ownership = {part.owner_key,       part.grant,         sign,
                           &RealLoop::unix_time, *std::move(orders), machine};
-  if (auto dismissal = Authority(*membership.ownership).dismissal(true)) return *dismissal;
+  if (auto dismissal = Authority(*membership.ownership, keys).dismissal(true)) return *dismissal;
   return membership;
 }
 

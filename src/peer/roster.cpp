@@ -83,8 +83,12 @@ Task<> link_to_meeting_points(Network& network, std::vector<Address> meeting_poi
 
 Task<FoundMachines> find_machines(Network& network, std::vector<Address> meeting_points) {
   co_await link_to_meeting_points(network, std::move(meeting_points));
+  const std::vector<Contact> entrances = network.connected_peers();
   MachineSearch search(network);
   auto found = co_await search.run();
+  for (const Contact& entrance : entrances) {
+    if (found.contains(entrance.id)) found.at(entrance.id).is_meeting_point = true;
+  }
   co_return found;
 }
 

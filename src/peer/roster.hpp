@@ -33,6 +33,7 @@ class RosterDesk final : private Service {
 struct FoundMachine {
   RosterEntry entry;
   std::optional<std::uint64_t> order{};  // its latest; nothing if it was not reached
+  bool is_meeting_point = false;         // reliable only in a network's first search
   bool has_rollback = false;
 };
 

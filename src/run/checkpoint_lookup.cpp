@@ -6,10 +6,10 @@
 #include "checkpoint/checkpoint_folder.hpp"
 #include "checkpoint/rollback_note.hpp"
 #include "moshpit/lifecycle.hpp"
-#include "net/authority.hpp"
 #include "peer/personal_invite.hpp"
 #include "run/visit.hpp"
 #include "train/checkpoint_notes.hpp"
+#include "wire/order_messages.hpp"
 
 namespace moshpit {
 namespace {
@@ -43,11 +43,12 @@ Result<LoadedCheckpoint> newest_since_rollback(const Invite& invite, const std::
   const OrderStore store(invite.run, folder);
   const auto membership = membership_from(invite, store, "");
   if (!membership) return newest_if_any(folder);  // entering the run gives that error
-  const std::uint64_t rollback = Authority(*membership->ownership).rollback();
+  const std::uint64_t rollback =
+      decode_signed_orders(membership->ownership->orders).value_or(Orders()).rollback.order;
   if (rollback == 0) return newest_if_any(folder);
   if (is_a_folder(folder)) {
     SystemFiles files;
-    const auto moved = CheckpointFolder(files, folder).move_away_before(rollback);
+    const auto moved = CheckpointFolder(files, folder).move_away_before(rollback, invite.run);
     if (!moved)
       return Error(moved.error().code(), moved.error().message(), ErrorCause::rollback_failed);
   }

@@ -86,7 +86,7 @@ Result<Course> decide(const Circumstances& circumstances) {
   if (point.is_finished && !circumstances.live_step) course.action = Course::Action::finished;
   course.plan = *std::move(plan);
   course.step = point.step;
-  course.rollback = rollback_before(checkpoint);
+  if (course.invite) course.rollback = rollback_before(checkpoint, course.invite->run);
   course.overtakes = !has_another_invite(circumstances);
   explain_resume(circumstances, point, course);
   return course;

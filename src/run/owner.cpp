@@ -108,6 +108,9 @@ Result<Invite> Owner::invite(const std::string& name, const InviteTerms& terms) 
   if (terms.expires_in && *terms.expires_in < std::chrono::seconds(1)) {
     return Error(ErrorCode::invalid_argument, "An invite must be valid for at least a second.");
   }
+  if (invites_noted(file_).empty()) {  // a restored key must learn of the removals first
+    if (const auto session = Session::open(*this); !session) return session.error();
+  }
   const Identity key = Identity::from_secret(private_key_);
   const auto orders = OrderStore(own_invite_.run, folder_of_key(file_)).load(key, key.public_key());
   if (!orders) return orders.error();
@@ -127,6 +130,7 @@ Result<MemberList> Owner::members() const {
   constexpr std::array states{"training", "paused", "stopped"};
   const Orders& orders = session->orders();
   MemberList list{orders.number, states.at(static_cast<std::size_t>(orders.command))};
+  list.is_reached = !session->machines().empty();
   for (auto& [name, member] : members_from(invites_noted(file_), orders, session->machines())) {
     list.members.push_back(std::move(member));
   }
@@ -148,7 +152,17 @@ Result<OrderReceipt> Owner::remove(const std::string& name) const {
                              Orders::most_removals));
   }
   orders.removals.push_back({*member, orders.number});
-  return session->give(orders, "removes '" + *member + "'");
+  const bool was_reached = !session->machines().empty();
+  const bool stays_reachable = std::ranges::any_of(session->machines(), [&](const auto& found) {
+    return found.second.is_meeting_point && found.second.entry.member != *member;
+  });
+  auto receipt = session->give(orders, "removes '" + *member + "'");
+  if (receipt && was_reached && !stays_reachable) {
+    receipt->sentence +=
+        " That member had the last meeting point, so no new machine or order can reach the run. "
+        "Start 'moshpit helper' at an address of the invite.";
+  }
+  return receipt;
 }
 
 Result<OrderReceipt> Owner::pause() const {

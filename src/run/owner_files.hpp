@@ -19,6 +19,7 @@ Result<KeyFile> lock_owner_key(const std::string& file);
 
 // The grants have no keys here.
 Result<void> note_invite(const std::string& key_file, const Grant& grant);
+// Empty only if FILE.members is lost, because it has the owner's own invite.
 std::vector<Grant> invites_noted(const std::string& key_file);
 
 }  // namespace moshpit

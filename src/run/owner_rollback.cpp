@@ -11,6 +11,7 @@
 #include "moshpit/checkpoint.hpp"
 #include "moshpit/typed_path.hpp"
 #include "run/owner_session.hpp"
+#include "train/checkpoint_notes.hpp"
 
 namespace moshpit {
 namespace {
@@ -42,18 +43,18 @@ Result<ChosenCheckpoint> choose_checkpoint(const std::string& typed, const RunId
   const char* fault = nullptr;
   if (state == nullptr || !all_finite(state->values)) fault = "has no finite model";
   if (checkpoint.step == 0) fault = "is from before the run's first average";
+  if (noted_amount(checkpoint, finished_note) > 0) fault = "is from the end of the run";
   if (checkpoint.run != run) fault = "belongs to another run";
   if (fault == nullptr) return ChosenCheckpoint{loaded->file, checkpoint.step};
   return Error(ErrorCode::invalid_argument,
                fmt::format("{} {}: choose another checkpoint.", loaded->file, fault));
 }
 
-// A trainer on this machine may move or delete the original at any time.
+// A trainer on this machine may move or delete the original at any time, and a user overwrite it.
 Result<void> keep_copy(const std::string& file, const std::string& copy) {
   const std::string draft = draft_name_for(copy);
   std::error_code failure;
-  std::filesystem::create_hard_link(std::filesystem::canonical(file, failure), draft, failure);
-  if (failure) std::filesystem::copy_file(file, draft, failure);
+  std::filesystem::copy_file(file, draft, failure);
   if (!failure) std::filesystem::rename(draft, copy, failure);
   const std::error_code outcome = failure;
   std::filesystem::remove(draft, failure);

@@ -40,8 +40,16 @@ Result<Owner::Session> Owner::Session::open(const Owner& owner) {
   const std::string folder = folder_of_key(owner.file_);
   auto visit = Visit::open(invite, folder);
   if (!visit) return visit.error();
-  return Session(*std::move(lock), std::move(key), OrderStore(invite.run, folder),
-                 *std::move(visit));
+  Session session(*std::move(lock), std::move(key), OrderStore(invite.run, folder),
+                  *std::move(visit));
+  if (session.machines().empty() && session.orders().number == 0 &&
+      invites_noted(owner.file_).empty()) {
+    return Error(ErrorCode::unreachable,
+                 "No meeting point answers, and '" + owner.file_ +
+                     "' is without the files that lay beside it, so earlier orders could be "
+                     "undone. Restore its whole folder, or try again while the run is up.");
+  }
+  return session;
 }
 
 Result<OrderReceipt> Owner::Session::command(const Owner& owner, RunCommand command,
@@ -75,11 +83,10 @@ Result<OrderReceipt> Owner::Session::give(const Orders& orders, const std::strin
     return found.second.order >= (is_rollback ? 0 : orders.number);
   });
   const std::string fate =
-      reached > 0
-          ? fmt::format("It has reached {} machine{}, and others get it when they connect.",
-                        reached, reached == 1 ? "" : "s")
-          : "No machine was reached, so it is only stored here. It spreads when this "
-            "machine trains, or when you run 'moshpit members' while a meeting point is up.";
+      reached > 0 ? fmt::format("It has reached {} machine{}, and others get it when they connect.",
+                                reached, reached == 1 ? "" : "s")
+                  : "No machine was reached, so it is only stored here. Run 'moshpit members' "
+                    "while a meeting point is up, if need be with 'moshpit helper' there.";
   return OrderReceipt{orders.number, static_cast<std::size_t>(reached), reached > 0,
                       fmt::format("Order {} {}. {}", orders.number, done, fate)};
 }

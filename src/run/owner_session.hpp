@@ -19,7 +19,8 @@ std::string folder_of_key(const std::string& file);
 
 class Owner::Session {
  public:
-  // Finds the machines that are online, and with them any orders that this one lacks.
+  // Finds the machines that are online, and with them any orders that this one lacks. If there are
+  // none, it refuses a key that is without its other files, and so may not know of earlier orders.
   static Result<Session> open(const Owner& owner);
 
   static Result<OrderReceipt> command(const Owner& owner, RunCommand command,

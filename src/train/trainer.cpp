@@ -76,7 +76,8 @@ Result<Trainer> Trainer::resume(Peer& peer, TrainedModel model, const Checkpoint
                      "') does not match the run (model '" + plan.model +
                      "') in model, size or mode: start the run with the checkpoint's plan.");
   }
-  if (rollback_before(checkpoint) < peer.owner_status().rollback) return rolled_back_error();
+  if (rollback_before(checkpoint, peer.run()) < peer.owner_status().rollback)
+    return rolled_back_error();
   if (peer.started_the_run() && peer.newest_step() < checkpoint.step) {
     return Error(ErrorCode::invalid_argument,
                  "The checkpoint is from global step " + std::to_string(checkpoint.step) +

@@ -145,7 +145,9 @@ class OwnedRun(ProgramTest):
         self.assertEqual(self.weights_in(self.folder / "owner"),
                          self.weights_in(self.folder / "alice"))
 
+        self.refused(self.command("rollback", self.folder / "owner"), "end of the run")
         self.assertFalse(self.owner("rollback", good)["delivered"])
+        self.assertFalse(self.owner("members")["reached"])
         shutil.copytree(self.folder / "home-laptop", self.folder / "home-owner", dirs_exist_ok=True)
         owner = self.start("owner")
         self.assertTrue(owner.next("member")["started"])
@@ -163,8 +165,29 @@ class OwnedRun(ProgramTest):
         self.await_group(homes[0], 2)
         self.assertEqual([file.suffix for file in (self.folder / "home-relay/moshpit").iterdir()],
                          [".orders"])
-        self.owner("remove", "relay")
+        self.assertIn("last meeting point", self.owner("remove", "relay")["message"])
         self.assertIn("removed", helper.next("error")["message"])
+
+    def test_a_new_key_counts_its_own_rollbacks_and_nobody_waits_for_a_full_fleet(self):
+        words = (*COMMAND, "--data", self.folder, "--checkpoints", self.folder / "owner")
+        for orders_before in (2, 0):
+            machine = self.start("owner", command=words)
+            machine.next("member")
+            good = shutil.copy(machine.next("checkpoint")["file"], self.folder / "good.checkpoint")
+            for _ in range(orders_before):
+                self.owner("continue")
+            order = self.owner("rollback", good)["order"]
+            machine.next("rollback")
+            machine.next("member")
+            machine.next("checkpoint")
+            machine.leave()
+            if orders_before:
+                old = {one.name for one in checkpoints(self.folder / "owner")}
+                self.key = self.folder / "second.key"
+                self.invites["owner"] = self.owner("invite", "new", self.point)["invite"]
+        moved = checkpoints(self.folder / "owner" / f"before-rollback-{order}")
+        self.assertLessEqual(old, {one.name for one in moved})
+        self.start("owner", command=(*words, "--min-peers", "2")).next("checkpoint")
 
     def test_an_invite_expires(self):
         self.start("owner").next("member")
@@ -193,6 +216,11 @@ class OwnedRun(ProgramTest):
         stored.unlink()
         self.key.write_bytes(b"\xef\xbb\xbf" + key.replace(b"\n", b"\r\n"))
         self.assertEqual(self.owner("members")["state"], "paused")
+        shutil.rmtree(self.folder / "home-laptop")
+        for lost in (*self.folder.glob("*.orders"), self.folder / "owner.key.members"):
+            lost.unlink()
+        self.refused(self.command("continue"), "could be undone")
+        self.refused(self.command("invite", "add", "a"), "could be undone")
         self.key.chmod(0o644)
         self.refused(self.command("members"), "chmod 600")
 

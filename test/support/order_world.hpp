@@ -30,7 +30,8 @@ class SimulatedOwner {
     grant.key = keys->public_key();
     return {.run = owned_run_id(key_.public_key()),
             .secret = to_bytes("secret"),
-            .ownership = Ownership{key_.public_key(), signed_by(key_, grant), keys,
+            .ownership = Ownership{key_.public_key(), signed_by(key_, grant),
+                                   [keys](ByteView statement) { return keys->sign(statement); },
                                    [] { return std::uint64_t{0}; }, std::move(stored_orders)}};
   }
 

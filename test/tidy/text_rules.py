@@ -33,7 +33,7 @@ BANNED_IN_PRODUCT = [
     (r"\b(steady|high_resolution)_clock\b|\bclock_gettime\b", LIBRARY_AND_EXAMPLES,
      r"src/loop/real_loop\.cpp", "time comes from the loop, or is handed in"),
     (r"\bstd::(thread|jthread|async)\b", LIBRARY,
-     r"src/(loop|net)/.*\.cpp|src/peer/(peer|door|helper)\.\wpp|sim/crew\.\wpp|"
+     r"src/(loop|net)/.*\.cpp|src/peer/(peer|door|door_orders|helper)\.\wpp|sim/crew\.\wpp|"
      r"src/auto/background_work\.cpp|src/base/parallel\.cpp",
      "one loop thread owns the protocol's state"),
     (r"\bstd::(mutex|\w+_mutex|condition_variable\w*|atomic\w*)\b", LIBRARY_AND_EXAMPLES,
@@ -44,7 +44,8 @@ BANNED_IN_PRODUCT = [
      r"src/(base|loop|wire|codec|net|directory|match|reduce)/|sim/|" + EXPERIMENTS,
      r"src/base/shared(_bytes|_draft)?\.hpp", "ownership is a tree"),
     (r"\bthrow\b|\bcatch\s*\(|\btry\s*\{", ALL_BUT_TESTS,
-     PROGRAMS + r"|src/peer/(door|helper)\.cpp|src/auto/background_work\.cpp",
+     PROGRAMS + r"|src/peer/(door|door_orders|helper)\.cpp|src/run/visit\.cpp|"
+     r"src/auto/background_work\.cpp",
      "no exceptions: a Result says what went wrong"),
     (r"\b[fsvn]*printf\s*\(|\bstd::(cout|cerr|clog)\b|\bf?puts\s*\(|\bsyslog\s*\(",
      LIBRARY, r"src/base/assert\.hpp|include/moshpit/result\.hpp", "the library does not print"),
