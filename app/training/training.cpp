@@ -347,7 +347,7 @@ int train(Peer& peer, Assignment assignment, const TrainingOptions& options, Iso
   if (dismissal && !interrupt.requested()) return work.obey(*dismissal);
   if (!work.has_data()) return work.fail();
   if (!work.has_run()) return output.fail(Error(ErrorCode::unreachable, state_is_lost));
-  return interrupt.requested() || peer.has_left() ? work.leave() : work.finish();
+  return interrupt.requested() ? work.leave() : work.finish();
 }
 
 }  // namespace moshpit

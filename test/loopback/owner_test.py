@@ -15,6 +15,7 @@ from unittest import mock
 from invite_test import checkpoints, free_address, step_of
 from program_test import PATIENCE, ProgramTest, events, run, write_images
 from shared_machine import wait_until
+from training_test import documented_events
 
 COMMAND = ("run", "--hidden", "4", "--steps", "1000000000", "--cpu-limit", "0.02", "--mode", "auto",
            "--checkpoint-seconds", "0.5", "--keep", "1000")
@@ -41,7 +42,9 @@ class OwnedRun(ProgramTest):
     def owner(self, *words):
         result = self.command(*words, "--json")
         self.assertEqual(result.returncode, 0, result.stderr)
-        return events(result.stdout)[-1]
+        told = events(result.stdout)[-1]
+        self.assertEqual(set(told) - {"event"}, documented_events()[told["event"]])
+        return told
 
     def start(self, name, *options, command=None):
         if name not in self.invites:
@@ -116,9 +119,9 @@ class OwnedRun(ProgramTest):
 
         machines = {"owner": owner, "alice": alice, "offline": self.start("offline")}
         for machine in machines.values():
-            machine.next("rollback")
+            self.assertEqual(machine.next("rollback"), {"event": "rollback"})
             machine.next("member")
-            machine.next("paused")
+            self.assertEqual(machine.next("paused"), {"event": "paused"})
         for name, machine in machines.items():
             machine.process.send_signal(signal.SIGTERM)
             saved = machine.next("checkpoint")["file"]

@@ -398,7 +398,9 @@ class Checkpoints(ProgramTest):
         self.assertEqual({event["event"] for event in told} - {"warning"},
                          set(documented) - {"unreachable", "left_out", "comeback", "warning",
                                             "waiting", "invite", "partition", "helper", "finding",
-                                            "doctor", "helper_trouble"})
+                                            "doctor", "helper_trouble",
+                                            # owner_test.py has these
+                                            "order", "members", "paused", "rollback"})
         for event in told:
             self.assertEqual(set(event) - {"event"}, documented[event["event"]], event)
 
