@@ -117,13 +117,14 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
   const double lasting =
       lasting_straightness_.add(straightness, trends_of_progress * turns_of_trend);
   own_progress_ = static_cast<float>(progress_at(straightness, lasting));
-  progress_ = has_momentum ? group.progress : 0;
+  progress_ = group.progress;
   const auto steps = static_cast<double>(position);
   const double memory = std::min(steps_of_momentum, share_of_the_past * steps);
   renewal_ = memory > group.fastest_steps ? group.fastest_steps / memory : 1;
   const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
-  gain_of_lead_ = gain_with(has_momentum ? renewal_ * trust : trust);
-  gain_ = gain_with(std::max(trust, warmth_at(position, 0) * progress_));
+  gain_of_lead_ = gain_with(renewal_ * trust);
+  gain_ =
+      has_momentum ? gain_with(std::max(trust, warmth_at(position, 0) * progress_)) : gain_of_lead_;
 }
 
 // The owners' momentum reaches the weights only by the pull. After a long period, all of the way

@@ -18,7 +18,7 @@
 //    the next change, so it is Nesterov momentum that needs no memory. Where the local steps reach
 //    a minimum anyway they undo it, which keeps it stable where a higher learning rate is not.
 //    At short periods, e holds a momentum with a longer memory, which takes over the part for
-//    noise.
+//    noise. A grid does without that part, because a large lead would oscillate there too.
 // 6. A mean is late, so the pull shrinks by the share of `sent` that the peer has undone meanwhile.
 //    It would bring back a spike that is over. Otherwise all peers have the same pull, so that
 //    their rounding errors cancel. It is below 1, because all of the way at once could feed the

@@ -119,9 +119,20 @@ TEST(UpdateRule, TheOwnersMomentumIsWarmedUp) {
 }
 
 TEST(UpdateRule, WithoutOwnersThatStayTheLeadMakesAllOfTheGain) {
-  const RuleFleet grid{.noise = 2, .has_momentum = false};
+  const RuleFleet grid{.steps = {40, 40, 40, 40}, .noise = 6, .has_momentum = false};
   EXPECT_GT(grid.gain(), 1.2);
-  EXPECT_EQ(grid.pull(), 0.5);
+  EXPECT_NEAR(grid.steady_move(), grid.gain(), 1e-6);
+}
+
+// A larger lead would resonate with the optimizers' momentum.
+TEST(UpdateRule, AGridHasTheLeadAndThePullOfOneGroup) {
+  const RuleFleet group{.steps = std::vector<std::uint64_t>(64, 1), .noise = 4};
+  RuleFleet grid = group;
+  grid.has_momentum = false;
+  const auto lead = [](const UpdateRule& rule) { return rule.merge().lead; };
+  EXPECT_LT(grid.mean_of(lead), 0.1);
+  EXPECT_EQ(grid.mean_of(lead), group.mean_of(lead));
+  EXPECT_EQ(grid.pull(), group.pull());
   EXPECT_EQ(grid.mean_of([](const UpdateRule& rule) { return rule.carry().of_sum; }), 0);
 }
 
