@@ -70,7 +70,8 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
       : steps == 0     ? "endless"
                    : fmt::format("{} {} step{} long", steps, is_auto ? "optimizer" : "averaging",
                                  steps == 1 ? "" : "s");
-  output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n", plan.model, grid.text(),
+  output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n",
+                         plan.model.empty() ? "Unnamed model" : plan.model, grid.text(),
                          members.size(), members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);
   for (const std::string& line : health_report(diagnosis, members, helpers)) output.say(line);

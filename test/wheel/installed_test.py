@@ -153,7 +153,7 @@ class Library(Test):
             for peer in peers:
                 if peer.poll() is not None:
                     self.fail(peer.stdout.read())
-        self.assertIn("2 peers", run(MOSHPIT, "status", invite))
+        self.assertRegex(run(MOSHPIT, "status", invite), r"(?m)^\w.*, grid .*, 2 peers")
         first, second = (re.findall(r"^done: loss \S+ checksum (\S+)$", output, re.MULTILINE)
                          for output in self.finish(peers))
         self.assertEqual(len(first), 1)
