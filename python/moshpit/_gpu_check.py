@@ -28,7 +28,7 @@ _MOST_MATRICES = 12  # the cost of a larger model is scaled from these
 _STEPS, _STEP_SECONDS = 80, 0.06
 _MEASURED_STEPS = range(10, 70)  # the first and the last averages are made in another way
 _LARGEST_ERROR = 0.5  # it is 1 at the start, and rounding to one bit leaves about 0.2
-_HOST_BYTES = 10  # for a parameter, as in docs/limits.md
+_HOST_BYTES, _PEAK_HOST_BYTES = 10, 22  # for a parameter, as in docs/limits.md
 _TIMEOUT = 300  # seconds; it only ends a check that hangs
 
 
@@ -173,7 +173,8 @@ def main(arguments: Sequence[str]) -> int:
         return 1
     print(f"{'device':<14}{'two models':<12}{'error':<8}{'in step()':<12}CPU time")
     passed = [_report(device, pair, parameters) for device, pair in zip(devices, zip(*found))]
-    print(f"Memory beyond training alone: about {_HOST_BYTES * parameters / 1e9:.3g} GB of RAM.")
+    print(f"Memory beyond training alone: about {_HOST_BYTES * parameters / 1e9:.3g} GB of RAM, and "
+          f"up to {_PEAK_HOST_BYTES * parameters / 1e9:.3g} GB while machines join or are missing.")
     if options.device != "cpu":
         needed = DevicePacker(torch.device(options.device), parameters, float)._bytes_needed()
         print(found[0][0].why_on_cpu or found[1][0].why_on_cpu or
