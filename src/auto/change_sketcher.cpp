@@ -13,12 +13,12 @@ constexpr std::size_t rows_of_a_block = Rotation::block / ChangeSketcher::lanes;
 void add_block(const float* values, std::uint32_t draw, ChangeSketch& sums) {
 #pragma GCC unroll 4
   for (std::size_t lane = 0; lane < sums.size(); lane += 8) {
-    EightFloats sum = eight_at(&sums[lane]);
+    EightFloats sum = *eight_at(&sums[lane]);
 #pragma GCC unroll 4
     for (std::size_t row = 0; row < rows_of_a_block; ++row) {
-      sum += sign_of_bit[draw >> row & 1U] * eight_at(values + row * sums.size() + lane);
+      sum += sign_of_bit[draw >> row & 1U] * *eight_at(values + row * sums.size() + lane);
     }
-    eight_at(&sums[lane]) = sum;
+    *eight_at(&sums[lane]) = sum;
   }
 }
 

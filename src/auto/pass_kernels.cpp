@@ -34,9 +34,9 @@ float share_not_undone(MeanOperands in, double mean_pull) {
   for (std::size_t line = 0; line < in.size; line += cache_line) {
     for (const std::size_t i : {line, line + 8}) {
       const EightFloats back =
-          eight_at(in.anchor + i) - eight_at(in.weights + i) - eight_at(in.moved + i);
-      products += back * eight_at(in.pulled + i);
-      squares += eight_at(in.pulled + i) * eight_at(in.pulled + i);
+          *eight_at(in.anchor + i) - *eight_at(in.weights + i) - *eight_at(in.moved + i);
+      products += back * *eight_at(in.pulled + i);
+      squares += *eight_at(in.pulled + i) * *eight_at(in.pulled + i);
     }
   }
   const double share = mean_pull * sum_of_lanes(products) / sum_of_lanes(squares);
@@ -51,9 +51,10 @@ void apply_to_lines(const Pass& pass, MeanOperands operands) {
     for (std::size_t line = 0; line < in.size; line += cache_line) {
       fetch_next(in.weights + line);
       for (const std::size_t i : {line, line + 8}) {
-        const EightFloats rest = share * eight_at(in.pulled + i) + beyond * eight_at(in.moved + i);
-        eight_at(in.weights + i) += eight_at(in.moved + i) + rest;
-        eight_at(in.pulled + i) = rest;
+        const EightFloats rest =
+            share * *eight_at(in.pulled + i) + beyond * *eight_at(in.moved + i);
+        *eight_at(in.weights + i) += *eight_at(in.moved + i) + rest;
+        *eight_at(in.pulled + i) = rest;
       }
     }
   });
@@ -92,10 +93,10 @@ double read_change(std::span<const float> weights, const float* anchor, StretchV
         EightFloats sums{};
         for (std::size_t i = 0; i < whole; i += cache_line) {
           fetch_next(anchor + i);
-          const EightFloats low = eight_at(own + i) - eight_at(anchor + i);
-          const EightFloats high = eight_at(own + i + 8) - eight_at(anchor + i + 8);
-          eight_at(out + i) = low;
-          eight_at(out + i + 8) = high;
+          const EightFloats low = *eight_at(own + i) - *eight_at(anchor + i);
+          const EightFloats high = *eight_at(own + i + 8) - *eight_at(anchor + i + 8);
+          *eight_at(out + i) = low;
+          *eight_at(out + i + 8) = high;
           sums += low * low + high * high;
         }
         return sum_of_lanes(sums);

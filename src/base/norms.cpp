@@ -56,7 +56,7 @@ double quick_dot(std::span<const float> one, std::span<const float> other) {
     for (std::size_t first = 0; first < whole; first += chains * lanes) {
 #pragma GCC unroll 4
       for (std::size_t i = 0; i < chains; ++i) {
-        sums[i] += eight_at(&one[first + i * lanes]) * eight_at(&other[first + i * lanes]);
+        sums[i] += *eight_at(&one[first + i * lanes]) * *eight_at(&other[first + i * lanes]);
       }
     }
     return sum_of_lanes((sums[0] + sums[1]) + (sums[2] + sums[3]));

@@ -11,12 +11,13 @@ using EightFloats = float __attribute__((vector_size(32)));
 // A typedef, because clang ignores a lower alignment in an alias.
 typedef EightFloats UnalignedFloats __attribute__((aligned(4)));  // NOLINT(modernize-use-using)
 
-// By reference, because the way to return such a vector depends on the instruction set.
-inline const UnalignedFloats& eight_at(const float* values) {
-  return *reinterpret_cast<const UnalignedFloats*>(values);
+// A pointer, because the way to return such a vector depends on the instruction set, and clang
+// takes a returned reference to be fully aligned.
+inline const UnalignedFloats* eight_at(const float* values) {
+  return reinterpret_cast<const UnalignedFloats*>(values);
 }
-inline UnalignedFloats& eight_at(float* values) {
-  return *reinterpret_cast<UnalignedFloats*>(values);
+inline UnalignedFloats* eight_at(float* values) {
+  return reinterpret_cast<UnalignedFloats*>(values);
 }
 
 inline float sum_of_lanes(const EightFloats& all) {
