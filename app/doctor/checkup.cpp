@@ -46,11 +46,12 @@ class Stage {
   std::vector<Address> addresses() const { return transport_->addresses(); }
 
   Result<Examination> examine_run(const Invite& invite) {
-    auto membership = membership_from(invite, OrderStore(invite.run, ""), "");
-    if (!membership) return membership.error();
-    membership->outbound_only = addresses().empty();
-    membership->observer = true;
-    Network network(loop_.loop(), *transport_, identity_, *std::move(membership));
+    auto invited = membership_from(invite, OrderStore(invite.run, ""), "");
+    if (!invited) return invited.error();
+    Membership membership = *std::move(invited);
+    membership.outbound_only = addresses().empty();
+    membership.observer = true;
+    Network network(loop_.loop(), *transport_, identity_, std::move(membership));
     Examination found;
     TaskGroup tasks(loop_.loop());
     tasks.spawn(examine_and_leave(network, invite, found));

@@ -94,15 +94,16 @@ Result<OrderReceipt> Owner::roll_back(const std::string& checkpoint) const {
   session->search_again();  // links do not last while a large file is read
   const bool has_trainers = std::ranges::any_of(
       session->machines(), [](const auto& found) { return !found.second.entry.is_helper; });
-  auto receipt =
+  auto given =
       session->give(orders, fmt::format("rolls the run back to averaging step {}", chosen->step));
-  if (!receipt) return receipt;
-  receipt->is_delivered =
+  if (!given) return given;
+  OrderReceipt receipt = *std::move(given);
+  receipt.is_delivered =
       has_trainers && session->visit().hand_over_rollback(trainers_return_within);
-  receipt->sentence += receipt->is_delivered
-                           ? " A trainer has the checkpoint, and the run goes on from there."
-                           : " No trainer has the checkpoint yet: train on this machine, or repeat "
-                             "the rollback while another one waits for the run.";
+  receipt.sentence += receipt.is_delivered
+                          ? " A trainer has the checkpoint, and the run goes on from there."
+                          : " No trainer has the checkpoint yet: train on this machine, or repeat "
+                            "the rollback while another one waits for the run.";
   return receipt;
 }
 

@@ -23,9 +23,10 @@ Task<> stop_after(Task<> task, RealLoop& loop) {
 
 Result<std::unique_ptr<Visit>> Visit::open(const Invite& invite, const std::string& folder) try {
   OrderStore store(invite.run, folder);
-  auto membership = membership_from(invite, store, "");
-  if (!membership) return membership.error();
-  membership->outbound_only = membership->observer = true;
+  auto invited = membership_from(invite, store, "");
+  if (!invited) return invited.error();
+  Membership membership = *std::move(invited);
+  membership.outbound_only = membership.observer = true;
   std::unique_ptr<Visit> visit(new Visit());
   for (const std::string& text : invite.addresses) {
     const auto address = Address::parse(text);
@@ -38,7 +39,7 @@ Result<std::unique_ptr<Visit>> Visit::open(const Invite& invite, const std::stri
   if (!transport) return transport.error();
   visit->transport_ = *std::move(transport);
   Network& network = visit->network_.emplace(visit->loop_.loop(), *visit->transport_,
-                                             visit->identity_, *std::move(membership));
+                                             visit->identity_, std::move(membership));
   visit->tunnels_.emplace(network);
   visit->keeper_.emplace(network, std::move(store));
   return visit;
