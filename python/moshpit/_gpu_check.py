@@ -173,8 +173,8 @@ def main(arguments: Sequence[str]) -> int:
         return 1
     print(f"{'device':<14}{'two models':<12}{'error':<8}{'in step()':<12}CPU time")
     passed = [_report(device, pair, parameters) for device, pair in zip(devices, zip(*found))]
-    print(f"Memory beyond training alone: about {_HOST_BYTES * parameters / 1e9:.3g} GB of RAM, and "
-          f"up to {_PEAK_HOST_BYTES * parameters / 1e9:.3g} GB while machines join or are missing.")
+    print(f"Memory beyond training alone: about {_HOST_BYTES * parameters / 1e9:.3g} GB of RAM, "
+          f"and up to {_PEAK_HOST_BYTES * parameters / 1e9:.3g} GB while peers join or leave.")
     if options.device != "cpu":
         needed = DevicePacker(torch.device(options.device), parameters, float)._bytes_needed()
         print(found[0][0].why_on_cpu or found[1][0].why_on_cpu or

@@ -130,7 +130,7 @@ TEST(Participant, WhatIsPublishedOftenIsToldNowAndThen) {
 }
 
 Task<> enter(Member& member, std::vector<Contact> known) {
-  (void)co_await member.participant.directory().bootstrap(known);
+  [[maybe_unused]] const auto entered = co_await member.participant.directory().bootstrap(known);
 }
 
 // So many who watch a run, all in its directory.
