@@ -14,12 +14,23 @@ double work_until(const RunPlan& plan, std::uint64_t step) {
                                         : steps_of_work(plan, step));
 }
 
+std::uint64_t steps_of_period(const TrainedState& state) {
+  const RunPlan& plan = state.plan();
+  return share_of(plan, plan.period, fragment_at(plan, state.latest_step() + 1)).size();
+}
+
 }  // namespace
 
 void StepSchedule::batch_ended(bool had_samples) {
   ++local_steps_;
   ++batches_since_;
   if (had_samples) ++steps_since_;
+}
+
+void StepSchedule::period_ends(const TrainedState& state, bool others_began) {
+  const std::uint64_t usual = steps_of_period(state);
+  const std::uint64_t due = usual + steps_missed_;
+  steps_missed_ = others_began ? std::min(due - std::min(due, steps_since_), usual) : 0;
 }
 
 void StepSchedule::step_begins(Time now) {
@@ -31,8 +42,7 @@ void StepSchedule::step_begins(Time now) {
 double StepSchedule::part_of_period(const TrainedState& state, const Run& run) const {
   const RunPlan& plan = state.plan();
   if (plan.period_time == Duration{0}) {
-    const std::uint64_t next = state.latest_step() + 1;
-    const std::uint64_t due = share_of(plan, plan.period, fragment_at(plan, next)).size();
+    const std::uint64_t due = steps_of_period(state) + steps_missed_;
     return static_cast<double>(steps_since_) / static_cast<double>(due);
   }
   if (steps_since_ == 0) return 0;

@@ -68,6 +68,8 @@ StepRequest Training::begin(const Run& run) {
   step.ends_run = wants_end_;
   // To the run's last step all are called before anybody begins it.
   step.others_began = run.newest_step > latest_step() && step.number != plan().steps;
+  if (step.takes_work && makes_local_steps(plan()))
+    schedule_.period_ends(state_, step.others_began);
   StepRequest request = StepBuilder(state_, remains_.snapshot).begin(std::move(step));
   schedule_.step_begins(run.now);
   return request;

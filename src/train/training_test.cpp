@@ -51,6 +51,30 @@ TEST_P(EachOptimizer, ACollectiveBatchIsOneLargeBatch) {
   }
 }
 
+// Equal peers on a slow link take turns in being first, and would all end with too few steps.
+TEST(Training, APeerThatWasCalledEarlyMakesUpForUpToOnePeriod) {
+  RunPlan plan = plan_with(TrainingMode::moshpit_sgd);
+  plan.period = 10;
+  Trainee trainee(plan);
+  Training& training = trainee.training;
+  Random random(4);
+  const auto is_called_after = [&](int steps) {
+    for (int i = 0; i < steps; ++i) trainee.work(draw_samples(2, random));
+    training.settle(failed(training.begin(run_at(training.steps_begun() + 1))));
+  };
+  const auto next_period = [&] {
+    int steps = 0;
+    for (; !training.is_due(run_at(0)); ++steps) trainee.work(draw_samples(2, random));
+    training.settle(failed(training.begin(run_at(0))));
+    return steps;
+  };
+  is_called_after(7);
+  EXPECT_EQ(next_period(), 13);
+  EXPECT_EQ(next_period(), 10);
+  for (int i = 0; i < 5; ++i) is_called_after(2);
+  EXPECT_EQ(next_period(), 20);
+}
+
 TEST(Training, AFailedRoundKeepsTheGradients) {
   Trainee trainee(plan_with(TrainingMode::collective));
   Random random(4);
