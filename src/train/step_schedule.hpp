@@ -16,8 +16,8 @@ class StepSchedule {
   explicit StepSchedule(Time now) : began_(now) {}
 
   void batch_ended(bool had_samples);
-  // Before a step that takes the local work. If another peer has begun it, the local steps that this
-  // one has missed make its next period longer, by at most a period.
+  // Before a step that takes the local work. If another peer has begun it, the local steps that
+  // this one has missed make its next period longer, by at most a period.
   void period_ends(const TrainedState& state, bool others_began);
   void step_begins(Time now);
   void continue_period(std::uint64_t steps) { steps_since_ = steps; }
