@@ -1,6 +1,6 @@
 // RunClock: the newest step of the run that this peer knows of. A run that has come to its last
 // step is over, so one wrong message must not take it there: what others say is measured by the
-// step that this peer has come to itself. A pure machine.
+// step that this peer has come to itself, or that two peers have told of. A pure machine.
 #pragma once
 
 #include <algorithm>
@@ -18,8 +18,8 @@ class RunClock {
  public:
   std::uint64_t newest() const { return newest_; }
 
-  // This peer has come to the step: it begins it, or joined the run at it.
-  void come_to(std::uint64_t step) { own_step_ = std::max(own_step_, step); }
+  // The run has surely come to the step: this peer begins it, or joined at it.
+  void come_to(std::uint64_t step) { sure_step_ = std::max(sure_step_, step); }
 
   // Auto mode makes a small jump's steps within seconds.
   void expect_frequent_steps() { small_jump_ = 16 * small_jump; }
@@ -37,7 +37,7 @@ class RunClock {
   // Whether one peer's word is not enough. Measured from what others have said, many small jumps
   // would make a large one. What is known already comes back from everybody who was told.
   bool is_far(std::uint64_t step) const {
-    return step > std::max(own_step_ + small_jump_, newest_);
+    return step > std::max(sure_step_ + small_jump_, newest_);
   }
 
   // Whether a step that is far is believed all the same: a second peer tells of one as far, or the
@@ -48,7 +48,10 @@ class RunClock {
     const bool as_far = before && step <= before->step + small_jump_;
     const bool goes_on = as_far && before->teller == from && step >= before->step;
     far_step_ = FarStep{from, step, goes_on ? before->since : now};
-    if (as_far && before->teller != from) return true;
+    if (as_far && before->teller != from) {
+      come_to(std::min(step, before->step));
+      return true;
+    }
     const bool is_the_end = step >= end_ && step < end_ + furthest_jump;
     if (step >= newest_ + furthest_jump && !is_the_end) return false;
     return links < 2 || now - far_step_->since >= keeps_to_it;
@@ -71,7 +74,7 @@ class RunClock {
 
   std::uint64_t small_jump_ = small_jump;
   std::uint64_t newest_ = 0;
-  std::uint64_t own_step_ = 0;
+  std::uint64_t sure_step_ = 0;
   std::uint64_t end_ = 0;
   std::optional<FarStep> far_step_;
 };

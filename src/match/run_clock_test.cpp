@@ -46,6 +46,17 @@ TEST(RunClock, AFarStepNeedsTwoWhoTellOfIt) {
   EXPECT_TRUE(clock.is_seconded(other, far_step, start + 1s, 2));
 }
 
+// Each peer's messages can come in one batch, and nobody repeats the run's last step.
+TEST(RunClock, StepsAfterOneThatTwoHaveToldAreNotFar) {
+  RunClock clock;
+  EXPECT_FALSE(clock.is_seconded(one, far_step, start, 2));
+  EXPECT_FALSE(clock.is_seconded(one, far_step + 1, start, 2));
+  EXPECT_TRUE(clock.is_seconded(other, far_step, start, 2));
+  clock.advance(far_step);
+  EXPECT_FALSE(clock.is_far(far_step + 1));
+  EXPECT_TRUE(clock.is_far(2 * far_step));
+}
+
 TEST(RunClock, OrOneWhoKeepsToIt) {
   RunClock clock;
   EXPECT_FALSE(clock.is_seconded(one, far_step, start, 2));
