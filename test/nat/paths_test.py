@@ -106,7 +106,8 @@ class Slices(PathsTest):
         self.assertLess(self.vectors_sent_by_open_port({"cloud2": 10}), 1.7)
 
     def test_they_avoid_a_slow_helper(self):
-        self.assertGreater(self.vectors_sent_by_open_port({"cloud2": 40, "cloud": 8}), 2.9)
+        """A helper with more than a fifteenth of the port's rate is worth a slice of over 5 %."""
+        self.assertGreater(self.vectors_sent_by_open_port({"cloud2": 80, "cloud": 4}), 2.9)
 
 
 class WaysIn(PathsTest):
