@@ -30,7 +30,9 @@ void StepSchedule::batch_ended(bool had_samples) {
 void StepSchedule::period_ends(const TrainedState& state, bool others_began) {
   const std::uint64_t usual = steps_of_period(state);
   const std::uint64_t due = usual + steps_missed_;
-  steps_missed_ = others_began ? std::min(due - std::min(due, steps_since_), usual) : 0;
+  const std::uint64_t missed = others_began ? due - std::min(due, steps_since_) : 0;
+  // Others may have to wait for the batch that this peer is in, which costs what one step gains.
+  steps_missed_ = missed > 1 ? std::min(missed, usual) : 0;
 }
 
 void StepSchedule::step_begins(Time now) {

@@ -17,7 +17,7 @@ class StepSchedule {
 
   void batch_ended(bool had_samples);
   // Before a step that takes the local work. If another peer has begun it, the local steps that
-  // this one has missed make its next period longer, by at most a period.
+  // this one has missed, if more than one, make its next period longer, by at most a period.
   void period_ends(const TrainedState& state, bool others_began);
   void step_begins(Time now);
   void continue_period(std::uint64_t steps) { steps_since_ = steps; }

@@ -71,6 +71,8 @@ TEST(Training, APeerThatWasCalledEarlyMakesUpForUpToOnePeriod) {
   is_called_after(7);
   EXPECT_EQ(next_period(), 13);
   EXPECT_EQ(next_period(), 10);
+  is_called_after(9);
+  EXPECT_EQ(next_period(), 10);
   for (int i = 0; i < 5; ++i) is_called_after(2);
   EXPECT_EQ(next_period(), 20);
 }
