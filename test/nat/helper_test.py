@@ -88,6 +88,8 @@ class BehindNat(HostsTest):
                  *(("--data", os.environ["DATA"]) if "DATA" in os.environ else ()))
         pair = [self.start(host, invite, *words) for host in hosts]
         accuracies = {program.wait_for("finished")[0]["accuracy"] for program in pair}
+        # A trainer holds its port for a moment after that event.
+        self.assertEqual([program.process.wait(TIMEOUT) for program in pair], [0, 0])
         rounds = pair[0].events("round")
         self.assertGreater(sum(is_whole(one, 2) for one in rounds), 0.9 * len(rounds))
         self.assertEqual(len(accuracies), 1)
@@ -99,6 +101,7 @@ class BehindNat(HostsTest):
         public = self.train_pair(("cloud", "cloud2"), self.invite(self.cloud))
         invite = self.invite(self.cloud)
         helper = self.start("cloud", invite, "helper")
+        helper.wait_for("helper")
         behind_nat = self.train_pair(("home", "office"), invite)
         print(f"accuracy: {public:.4f} public, {behind_nat:.4f} behind NAT", file=sys.stderr)
         self.assertAlmostEqual(behind_nat, public, delta=0.03)  # equal runs differ by 0.02
