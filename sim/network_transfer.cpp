@@ -188,7 +188,9 @@ void Network::post(LinkEnd from, Step step, Bytes bytes, Priority priority) {
   Parcel parcel;
   parcel.step = step;
   parcel.load = bytes.size();
-  if (priority == Priority::bulk) {
+  if (priority == Priority::bulk && model_.charge != nullptr) {
+    parcel.load = model_.charge(bytes);
+  } else if (priority == Priority::bulk) {
     parcel.load = static_cast<std::size_t>(static_cast<double>(bytes.size()) * model_.bulk_weight);
   }
   parcel.bytes = std::move(bytes);

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
+#include "base/bytes.hpp"
 #include "moshpit/time.hpp"
 
 namespace moshpit::sim {
@@ -24,6 +26,9 @@ struct NetworkModel {
   // little slower, and what peers take their lines for (reduce/measured_bandwidth.hpp) is nearer to
   // the truth: of frames that end together it sees up to twice the rate.
   bool frames_flow = false;
+  // The bytes that a bulk frame takes on the wires. If it is set, bulk_weight is only what peers
+  // multiply their own counts by.
+  std::size_t (*charge)(ByteView frame) = nullptr;
 };
 
 // What the usual device takes for what a peer computes beside its training. Meanwhile it does
