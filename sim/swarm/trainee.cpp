@@ -199,14 +199,29 @@ void Trainee::step_settled(const StepReport& report, Duration took) {
   const bool is_level =
       training_->standing() == Training::Standing::level && !training_->is_outside();
   if (!is_stale_end && (settled || is_level)) {
-    if (auto_) participant_.note_replica(replica());
-    auto parts = settled ? std::vector{*std::move(settled)} : training_->state_to_offer();
-    participant_.offer_state(training_->steps_begun(),
-                             *HashedState::unless_stopped(std::move(parts), {}, {}),
-                             training_->work(), training_->position());
+    offer(settled ? std::vector{*std::move(settled)} : training_->state_to_offer());
   }
   if (inline_) participant_.note_work(inline_->fresh_samples(), speed_.samples_per_second());
   study_.settled(report, took);
+}
+
+void Trainee::offer(std::vector<Values> parts) {
+  const std::uint64_t step = training_->steps_begun();
+  if (options_.hashes_on_demand) {
+    participant_.defer_state(training_->run_state(step, std::move(parts)),
+                             [this](const RunState& state) { tasks_.spawn(hash(state)); });
+    return;
+  }
+  if (auto_) participant_.note_replica(replica());
+  participant_.offer_state(step, *HashedState::unless_stopped(std::move(parts), {}, {}),
+                           training_->work(), training_->position());
+}
+
+Task<> Trainee::hash(RunState state) {
+  co_await loop_.sleep_for(1ms);  // the donor expects the result after its call has returned
+  if (auto hashed = HashedState::unless_stopped(state.more, {}, {})) {
+    participant_.donor().hashed(state, *std::move(hashed));
+  }
 }
 
 Task<> Trainee::finish() {

@@ -57,6 +57,8 @@ struct TraineeOptions {
   std::optional<std::uint64_t> place;
   bool begins_with_the_run = false;  // although it has no place, and claims one
   std::optional<Checkpoint> checkpoint{};
+  // The state after a step is hashed only when a late peer asks for it, as with Offering::soon.
+  bool hashes_on_demand = false;
 };
 
 class Trainee {
@@ -100,6 +102,8 @@ class Trainee {
   Task<> average(StepRequest request, Duration delay);
   void settle();
   void step_settled(const StepReport& report, Duration took);
+  void offer(std::vector<Values> parts);
+  Task<> hash(RunState state);
   RunState replica();
   void make_training();
   Task<> settle_where_it_must();
