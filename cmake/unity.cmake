@@ -3,7 +3,7 @@
 option(MOSHPIT_UNITY "Compile the sources of each folder together; turn it off for faster rebuilds of single files" ON)
 
 # Files in one unit share their anonymous namespace. Each line of unity_groups.txt moves some files of a folder into a unit of their
-# own, because a name in them also exists in another file of that folder.
+# own, because a name in them also exists in another file of that folder, or because a test program replaces them.
 set(unity_groups ${CMAKE_CURRENT_LIST_DIR}/unity_groups.txt)
 file(STRINGS ${unity_groups} MOSHPIT_UNITY_GROUPS)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${unity_groups})
