@@ -1,10 +1,10 @@
 # Files and names of the releases keep working (README.md).
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 set(program $<TARGET_FILE:moshpit_program>)
-foreach(name command_line program_files json)
+foreach(name command_line program_files owner_files json)
   add_test(NAME compat_${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${program})
 endforeach()
-moshpit_stage(processes TESTS compat_command_line compat_json)
+moshpit_stage(processes TESTS compat_command_line compat_owner_files compat_json)
 
 if(TARGET moshpit_python)
   moshpit_package_test(compat_python_files core python_files_test.py ${program})

@@ -128,5 +128,13 @@ class Settings030(Settings):
     release = "0.3.0"
 
 
+class Commands040(Commands020):
+    release = "0.4.0"
+
+
+class Settings040(Settings):
+    release = "0.4.0"
+
+
 if __name__ == "__main__":
     support.main(sys.argv)

@@ -128,7 +128,7 @@ class Json(support.Test):
         self.assert_event(self.start(*command).next("comeback"))
 
     def test_a_run_in_auto_mode(self):
-        common = (*SMALL, "--cpu-limit", "0.05")
+        common = (*SMALL, "--cpu-limit", "0.05", "--site", "lab")
         first = self.start("run", *common, "--mode", "auto", "--steps", "100000000", "--page",
                            "127.0.0.1:0")
         invite = first.next("member")["invite"]
@@ -137,6 +137,27 @@ class Json(support.Test):
         self.assert_reaches_shape("auto run.json", lambda: json.loads(get(url + "run.json")[1]))
         self.assert_reaches_shape(
             "auto status", lambda: support.last("status", self.output("status", invite, "--json")))
+        self.assert_reaches_shape(
+            "auto metrics", lambda: metrics_in(get(url + "metrics")[1].decode()))
+
+    def test_a_run_with_an_owner(self):
+        def owner(*words):
+            return support.events(self.output(*words, "--owner", "new.key", "--json"))[-1]
+
+        self.assert_event(owner("invite", "new", MEETING_POINT))
+        invite = self.assert_event(owner("invite", "add", "alice", "--expires", "1d"))["invite"]
+        (self.folder / "new-invite").write_text(invite)
+        trainer = self.start("run", "--invite-file", "new-invite", "--data", "data", "--listen",
+                             MEETING_POINT, "--steps", "100000000", "--cpu-limit", "0.05",
+                             "--checkpoints", "new", "--checkpoint-seconds", "0.5", "--keep", "999")
+        checkpoint = trainer.next("checkpoint")["file"]
+        self.assert_event(owner("pause"))
+        listed = owner("members")
+        listed["members"] = [one for one in listed["members"] if one["name"] == "alice"]
+        self.assert_event(listed)
+        self.assert_event(owner("rollback", checkpoint))
+        self.assert_event(trainer.next("rollback"))
+        self.assert_event(trainer.next("paused"))
 
     def test_a_run_with_a_helper(self):
         output = self.output("invite", "new", MEETING_POINT, "--json")

@@ -200,5 +200,21 @@ class Invites030(Invites020):
     release = "0.3.0"
 
 
+class Checkpoints040(Checkpoints030):
+    release = "0.4.0"
+
+
+class Identity040(Identity):
+    release = "0.4.0"
+
+
+class Addresses040(Addresses020):
+    release = "0.4.0"
+
+
+class Invites040(Invites020):
+    release = "0.4.0"
+
+
 if __name__ == "__main__":
     support.main(sys.argv)

@@ -155,5 +155,37 @@ class Peers030(Peers020):
     release = "0.3.0"
 
 
+class Checkpoints040(Checkpoints030):
+    release = "0.4.0"
+
+    def test_a_run_by_samples_keeps_its_count(self):
+        """Its batches had two sizes, so the count does not follow from the steps."""
+        for name in ("samples", "samples-moshpit-sgd"):
+            with self.subTest(name):
+                wanted = self.expected("optimizer")[name]
+                checkpoint = self.load(f"optimizer/{name}", wanted)
+                trainer = self.resume(checkpoint, Stored(checkpoint.plan, wanted["arrays"]))
+                self.assertEqual(trainer.samples(), wanted["samples"])
+
+
+class Peers040(Peers020):
+    release = "0.4.0"
+
+    def test_the_owners_key_lists_its_members_and_gives_the_next_order(self):
+        wanted = self.expected("owner")
+        self.start("helper", self.text_of("owner/relay.invite"), "--listen",
+                   wanted["address"]).next("helper")
+        owner = moshpit.Owner(self.folder / "owner/owner.key")
+        self.assertEqual(owner.own_invite, self.text_of("owner/owner.invite"))
+        members, receipt = owner.members(), owner.resume()
+        self.assertEqual({one.name: {"helper": one.helper, "state": one.state,
+                                     "expires": one.expires and one.expires.timestamp()}
+                          for one in members}, wanted["members"])
+        self.assertEqual(receipt.order, wanted["order"] + 1)
+        for kind, found in (("member", members[0]), ("receipt", receipt)):
+            fields = self.expected("python")["owner_results"][kind]
+            self.assertEqual(list(found._fields[:len(fields)]), fields)
+
+
 if __name__ == "__main__":
     support.main(sys.argv)

@@ -178,5 +178,13 @@ class Signatures030(signatures.Signatures):
         self.assertEqual(raised.exception.cause, "no_checkpoint")
 
 
+class Keywords040(Keywords020):
+    release = "0.4.0"
+
+
+class Signatures040(Signatures030):
+    release = "0.4.0"
+
+
 if __name__ == "__main__":
     unittest.main()

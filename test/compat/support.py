@@ -12,10 +12,11 @@ import tempfile
 import threading
 import time
 import unittest
+from unittest import mock
 
 HERE = pathlib.Path(__file__).resolve().parent
 # Where each release has its files/ and expected/.
-RELEASES = {"0.1.0": HERE, "0.2.0": HERE / "0.2.0", "0.3.0": HERE / "0.3.0"}
+RELEASES = {"0.1.0": HERE, **{name: HERE / name for name in ("0.2.0", "0.3.0", "0.4.0")}}
 # Bounds a test that hangs. No test demands a speed.
 TIMEOUT = 120
 
@@ -125,6 +126,14 @@ class Test(unittest.TestCase):
         shutil.copytree(HERE / "files" / "data", self.folder / "data", dirs_exist_ok=True)
         for secret in self.folder.rglob("*.key*"):
             secret.chmod(0o600)  # Git does not keep this mode.
+        self.change_machine()
+
+    def change_machine(self):
+        """What starts next has an empty state folder, so it finds no owner's orders there."""
+        state = tempfile.mkdtemp(dir=self.folder.parent)
+        variables = mock.patch.dict(os.environ, XDG_STATE_HOME=state)
+        variables.start()
+        self.addCleanup(variables.stop)
 
     def expected(self, name):
         return expected(name, self.release)

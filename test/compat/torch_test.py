@@ -6,6 +6,7 @@
 
 import os
 import pathlib
+import runpy
 import sys
 import types
 import unittest
@@ -16,6 +17,7 @@ import python_calls
 import signatures
 import support
 import torch_models
+from moshpit import _gpu_check
 from torch_models import BATCH, backward, build, script_for, values_of, wrap
 
 # isort: split
@@ -55,6 +57,10 @@ class Checkpoints030(Checkpoints):
     release = "0.3.0"
 
 
+class Checkpoints040(Checkpoints):
+    release = "0.4.0"
+
+
 class Optimizer020(support.Test):
     release = "0.2.0"
 
@@ -91,8 +97,10 @@ class Optimizer020(support.Test):
 
     def assert_continues(self, script, optimizer, wanted):
         # A step of collective mode may take several batches.
-        steps = wanted["arguments"]["steps"] - wanted["steps_done"]
-        for _ in range(wanted.get("steps_left", steps)):
+        steps = wanted.get("steps_left")
+        if steps is None:
+            steps = wanted["arguments"]["steps"] - wanted["steps_done"]
+        for _ in range(steps):
             self.assertFalse(optimizer.finished)
             backward(script)
             optimizer.step()
@@ -160,6 +168,18 @@ class Optimizer030(Optimizer020):
         self.assertEqual(torch_models.run_loop(len(wanted) + 1), wanted)
 
 
+class Optimizer040(Optimizer030):
+    release = "0.4.0"
+
+    def test_check_gpu_accepts_its_flags(self):
+        """Only the package has this command. The flags are parsed, but nothing is measured."""
+        words = ["moshpit", "check-gpu", "--device", "cpu", "--millions", "1"]
+        with mock.patch.object(sys, "argv", words), self.assertRaises(SystemExit) as raised, \
+                mock.patch.object(_gpu_check, "main", _gpu_check._parse):
+            runpy.run_module("moshpit", run_name="__main__")
+        self.assert_fields(raised.exception.code, {"device": "cpu", "millions": 1})
+
+
 class Signatures020(signatures.Signatures):
     release = "0.2.0"
     part = "with_torch"
@@ -167,6 +187,10 @@ class Signatures020(signatures.Signatures):
 
 class Signatures030(Signatures020):
     release = "0.3.0"
+
+
+class Signatures040(Signatures020):
+    release = "0.4.0"
 
 
 class ByKeyword(python_calls.Calls):
@@ -241,6 +265,10 @@ class Pickles020(unittest.TestCase):
 @unittest.skipIf(torch.__version__.startswith("1."), "PyTorch 2 wrote the file")
 class Pickles030(Pickles020):
     release = "0.3.0"
+
+
+class Pickles040(Pickles030):
+    release = "0.4.0"
 
 
 if __name__ == "__main__":
