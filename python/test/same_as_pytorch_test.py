@@ -5,9 +5,12 @@ A seed draws the model, the optimizer, the mode and each peer's device. MOSHPIT_
 how many seeds are tried.
 """
 
+import contextlib
 import functools
+import gc
 import os
 import random
+import threading
 import unittest
 import warnings
 from unittest import mock
@@ -17,7 +20,8 @@ import torch
 from custom_optimizers import InState
 from devices import DEVICE
 from moshpit._run.monitor import Monitor
-from optimizer_runs import BATCH, OptimizerRuns, batch_of, weights
+from moshpit._step.relay import Relay
+from optimizer_runs import BATCH, TIMEOUT, OptimizerRuns, batch_of, weights
 from peer_threads import train_together
 from torch import nn, optim
 
@@ -131,28 +135,55 @@ class PlainPeers:
                 one.data.copy_(new.view(one.shape))
 
 
+@contextlib.contextmanager
+def no_garbage_collection():
+    """With PyTorch loaded, a full collection can hold the GIL for over half a second."""
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.enable()
+
+
 class SameAsPyTorch(OptimizerRuns):
     def train(self, case, steps):
-        """Returns the models and optimizers, or None if a peer has averaged alone."""
+        """Returns the models and optimizers.
+
+        A group goes on without a peer that is half a second late. So the peers wait for each other
+        after the backward pass and after the inner step, either of which an average may follow.
+        """
         pairs = [case.build(device) for device in case.devices]
+        computed, inner_step = threading.Barrier(len(pairs), timeout=TIMEOUT), Relay.optimizer_step
+
+        def meet():
+            with contextlib.suppress(threading.BrokenBarrierError):  # the other peer has the error
+                computed.wait()
+
+        def step_and_meet(relay):
+            inner_step(relay)
+            meet()
 
         def iterate(index, optimizer, done):
-            self.assertFalse(case.is_refused())
-            case.backward(pairs[index][0], index, done)
-            optimizer.step()
+            with contextlib.ExitStack() as on_error:
+                on_error.callback(computed.abort)
+                self.assertFalse(case.is_refused())
+                case.backward(pairs[index][0], index, done)
+                meet()
+                optimizer.step()
+                on_error.pop_all()
 
-        with mock.patch.object(Monitor, "note", autospec=True, side_effect=Monitor.note) as note:
+        with no_garbage_collection(), mock.patch.object(Relay, "optimizer_step", step_and_meet):
             train_together(pairs, iterate, steps, **case.options())
-        rounds = [one for call in note.call_args_list for one in call.args[1].rounds]
-        return None if any(one.outcome == "alone" for one in rounds) else pairs
+        return pairs
 
     def check(self, case):
         if case.is_refused():
             self.assertRaises(moshpit.Error, self.train, case, 1)
             return
-        # A group goes on without a peer that stalls for half a second, as on a busy machine.
-        pairs, plain = self.train(case, STEPS) or self.train(case, STEPS), PlainPeers(case)
-        self.assertIsNotNone(pairs, "the peers do not meet")
+        with mock.patch.object(Monitor, "note", autospec=True, side_effect=Monitor.note) as note:
+            pairs, plain = self.train(case, STEPS), PlainPeers(case)
+        outcomes = {one.outcome for call in note.call_args_list for one in call.args[1].rounds}
+        self.assertNotIn("alone", outcomes, "a peer came too late for its group")
         for done in range(STEPS):
             plain.step(done)
         tolerance = 1e-5 if case.dtype == torch.float32 else 4 * torch.finfo(case.dtype).eps
