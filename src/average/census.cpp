@@ -1,18 +1,52 @@
 #include "average/census.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace moshpit {
+
+void Census::linked(const PeerId& peer) {
+  const auto [entry, is_new] = neighbours_.try_emplace(peer);
+  entry->second.told.reset();
+  if (is_new) count({member_number(peer)});
+}
+
+void Census::unlinked(const PeerId& peer) {
+  const auto entry = neighbours_.extract(peer);
+  if (entry.empty()) return;
+  discount({member_number(peer)});
+  const std::optional<Members>& heard = entry.mapped().heard;
+  if (!heard) return;
+  --spoken_;
+  if (heard->empty()) --crowded_;
+  discount(*heard);
+}
 
 void Census::hear(const PeerId& from, Members members) {
   const auto found = neighbours_.find(from);
   if (found == neighbours_.end()) return;
   Neighbour& neighbour = found->second;
   // A joining peer has links before it listens, so it may have missed what it was told.
-  if (!neighbour.heard) neighbour.told.reset();
+  if (!neighbour.heard) {
+    neighbour.told.reset();
+    ++spoken_;
+  } else if (neighbour.heard->empty()) {
+    --crowded_;
+  }
+  if (members.empty()) ++crowded_;
+  count(members);  // first, so that the peers in both lists keep their entries
+  if (neighbour.heard) discount(*neighbour.heard);
   neighbour.heard = std::move(members);
+}
+
+void Census::count(const Members& members) {
+  for (const MemberNumber member : members) ++mentions_[member];
+}
+
+void Census::discount(const Members& members) {
+  for (const MemberNumber member : members) {
+    if (--mentions_[member] == 0) mentions_.erase(member);
+  }
 }
 
 void Census::repeat() {
@@ -41,22 +75,12 @@ std::vector<PeerId> Census::take_due() {
 
 std::size_t Census::peers() const {
   const std::size_t too_many = capacity_ + 1;
-  if (has_too_many_links()) return too_many;
-  if (!is_informed()) return 1;
-  std::set<MemberNumber> all{member_number(self_)};
-  for (const auto& [peer, neighbour] : neighbours_) {
-    all.insert(member_number(peer));
-    if (!neighbour.heard) continue;
-    if (neighbour.heard->empty()) return too_many;
-    all.insert(neighbour.heard->begin(), neighbour.heard->end());
-  }
-  return std::min(all.size(), too_many);
+  if (has_too_many_links() || crowded_ > 0) return too_many;
+  return is_informed() ? std::min(mentions_.size(), too_many) : 1;
 }
 
 bool Census::is_informed() const {
-  const auto has_spoken = [](const auto& entry) { return entry.second.heard.has_value(); };
-  return neighbours_.empty() || has_too_many_links() ||
-         std::ranges::any_of(neighbours_, has_spoken);
+  return neighbours_.empty() || has_too_many_links() || spoken_ > 0;
 }
 
 bool Census::is_gone(const PeerId& peer) const {

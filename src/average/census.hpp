@@ -25,8 +25,8 @@ class Census {
   Census(const PeerId& self, std::size_t capacity) : self_(self), capacity_(capacity) {}
 
   // A link has opened. If it replaces another one, a message may have been lost.
-  void linked(const PeerId& peer) { neighbours_[peer].told.reset(); }
-  void unlinked(const PeerId& peer) { neighbours_.erase(peer); }
+  void linked(const PeerId& peer);
+  void unlinked(const PeerId& peer);
   void hear(const PeerId& from, Members members);
   // Makes the latest message due again.
   void repeat();
@@ -48,10 +48,16 @@ class Census {
     std::optional<Members> told;
   };
   bool has_too_many_links() const { return neighbours_.size() >= capacity_; }
+  void count(const Members& members);
+  void discount(const Members& members);
 
   PeerId self_;
   std::size_t capacity_;
   std::map<PeerId, Neighbour> neighbours_;
+  // How often each peer occurs as this one, as a neighbour, or in what a neighbour has said.
+  std::map<MemberNumber, std::size_t> mentions_{{member_number(self_), 1}};
+  std::size_t spoken_ = 0;   // neighbours that have been heard
+  std::size_t crowded_ = 0;  // those of them that have too many links
 };
 
 }  // namespace moshpit

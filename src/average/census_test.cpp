@@ -39,6 +39,22 @@ TEST(Census, CountsTheNeighboursOfNeighboursOnce) {
   EXPECT_EQ(census.peers(), 2U);
 }
 
+TEST(Census, RepeatedEventsLeaveNothingBehind) {
+  Census census = census_with_links({1, 1, 2});
+  census.hear(counted_peer(1), {});
+  census.hear(counted_peer(1), {});
+  census.hear(counted_peer(2), {});
+  census.hear(counted_peer(1), counted({0, 1, 3, 3}));
+  EXPECT_EQ(census.peers(), 5U);
+  census.unlinked(counted_peer(2));
+  census.unlinked(counted_peer(2));
+  EXPECT_EQ(census.peers(), 3U);
+  census.unlinked(counted_peer(1));
+  EXPECT_EQ(census.peers(), 1U);
+  census.linked(counted_peer(1));
+  EXPECT_FALSE(census.is_informed());
+}
+
 TEST(Census, FewLinksProveNothingUntilANeighbourHasSpoken) {
   Census census = census_with_links({});
   EXPECT_TRUE(census.is_informed());
