@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <map>
+#include <set>
+#include <utility>
 
 #include "base/mode_name.hpp"
 #include "base/random.hpp"
@@ -18,7 +20,6 @@ using Kind = TrainingFault::Kind;
 
 // A step takes about a second. Faults begin after the first few, and leave time to recover.
 constexpr std::uint64_t steps_of_a_trial = 40;
-constexpr Duration for_good = 24h;
 
 Duration between(Random& random, Duration least, Duration most) {
   return least + from_seconds(random.unit() * seconds(most - least));
@@ -61,26 +62,19 @@ RunPlan draw_run(Random& random, std::uint64_t seed, bool streams) {
   return run;
 }
 
-void make_auto(TrialPlan& plan, std::uint64_t seed) {
-  constexpr std::array bulk_weights{1.0, 1e4, 3e4};
-  RunPlan run = plan_for(ProbeModel(Random(seed)).trained(), TrainingMode::automatic);
-  run.model = plan.run.model;
-  run.largest_group = plan.run.largest_group;
-  run.grid = Grid::fitting(plan.peers, run.largest_group);  // as min_peers chooses it
-  run.layout = ProbeModel::layout;
-  run.steps = steps_for(run, steps_of_a_trial * TrialPlan::period);
-  plan.run = run;
-  // A fragment is one chunk, so its owner sends it to all others.
-  plan.bulk_weight = std::max(1.0, 4 * bulk_weights.at(seed % 3) / static_cast<double>(plan.peers));
+RunPlan default_auto_run() {
+  return plan_for(ProbeModel(Random(0)).trained(), TrainingMode::automatic);
 }
 
-// The others take a break just when the peer returns, so that it makes some steps alone.
-void add_relay(TrialPlan& plan, const TrainingFault& pause, Random& random) {
-  const Duration lasts = between(random, 3s, 5s);
-  for (std::size_t peer = 0; peer < plan.peers; ++peer) {
-    if (peer == pause.peer) continue;
-    plan.faults.push_back({Kind::pause, peer, pause.begins + pause.lasts - 300ms, lasts});
-  }
+void set_largest_group(TrialPlan& plan, std::uint32_t size) {
+  plan.run.largest_group = size;
+  plan.run.grid = Grid::fitting(plan.peers, size);  // as min_peers chooses it
+}
+
+// A fragment is one chunk, so its owner sends it to all others.
+double auto_bulk_weight(std::size_t peers, std::uint64_t seed) {
+  constexpr std::array bulk_weights{1.0, 1e4, 3e4};
+  return std::max(1.0, 4 * bulk_weights.at(seed % 3) / static_cast<double>(peers));
 }
 
 // Each peer has at most one such fault. Peer 0 has none, so that somebody always has the state.
@@ -94,7 +88,9 @@ void add_absence(TrialPlan& plan, std::size_t peer, Random& random) {
   const auto is_partition = [](const TrainingFault& one) { return one.kind == Kind::partition; };
   if (is_partition(fault) && std::ranges::any_of(plan.faults, is_partition)) return;
   plan.faults.push_back(fault);
-  if (fault.kind == Kind::pause && random.chance(0.5)) add_relay(plan, fault, random);
+  if (fault.kind == Kind::pause && random.chance(0.5)) {
+    plan.add_relay(fault, between(random, 3s, 5s));
+  }
 }
 
 void add_bad_input(TrialPlan& plan, Random& random) {
@@ -102,11 +98,6 @@ void add_bad_input(TrialPlan& plan, Random& random) {
     plan.faults.push_back({Kind::nan_batches, random.below(plan.peers), 0s, for_good});
   }
   if (random.chance(0.3)) plan.faults.push_back({Kind::huge_batch, 0, between(random, 4s, 15s)});
-}
-
-void pad(TrialPlan& plan) {
-  plan.is_padded = true;
-  plan.run.layout += fmt::format("\nparameter padding [{}] real", ProbeModel::padding);
 }
 
 // Peer 0 has the full speed. A slow link stands out only while two others are there.
@@ -121,13 +112,13 @@ void make_unequal(TrialPlan& plan, Random& random) {
     return one.kind == Kind::freeze || one.kind == Kind::kill || one.kind == Kind::late_join;
   });
   if (plan.peers < 3 + static_cast<std::size_t>(away) || !random.chance(0.2)) return;
-  pad(plan);
+  plan.pad();
   plan.bulk_weight = 5e4 / static_cast<double>(std::max<std::size_t>(plan.peers, 8));
   const bool is_split = std::ranges::count(plan.faults, Kind::partition, &TrainingFault::kind) > 0;
   if (!is_split) plan.faults.push_back({Kind::slow_link, plan.peers - 1, 0s, for_good});
 }
 
-// A site's link carries a period in int1 within a second. Most partitions are outages of a link.
+// Most partitions are outages of a link.
 void place_in_sites(TrialPlan& plan, Random& random) {
   const std::size_t count = 2 + random.below(4);
   plan.sites.resize(plan.peers);
@@ -135,13 +126,8 @@ void place_in_sites(TrialPlan& plan, Random& random) {
     plan.sites[peer] = static_cast<std::uint32_t>(peer < count ? peer : random.below(count));
   }
   std::ranges::sort(plan.sites);
-  plan.gateway = {.bytes_per_second_up = 12.5e6, .bytes_per_second_down = 12.5e6};
-  plan.gateway.delay = between(random, 3ms, 25ms);
-  plan.gateway.queue = between(random, 0ms, 50ms);
-  plan.run.largest_group = 64;
-  plan.run.grid = Grid::fitting(plan.peers, plan.run.largest_group);
-  pad(plan);
-  plan.bulk_weight = 250;
+  const Duration delay = between(random, 3ms, 25ms);
+  plan.set_sites(plan.sites, delay, between(random, 0ms, 50ms));
   const bool is_split = std::ranges::count(plan.faults, Kind::partition, &TrainingFault::kind) > 0;
   const bool has_absences_only = !plan.oversleeper && !plan.has(Kind::broken, plan.peers - 1);
   if (is_split || !has_absences_only || random.chance(0.5)) return;
@@ -164,7 +150,7 @@ TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const Tri
   TrialPlan plan;
   plan.peers = choice.peers.value_or(choice.is_auto ? draw_auto_peers(random) : draw_peers(random));
   plan.run = draw_run(random, seed, choice.streams);
-  if (choice.is_auto) make_auto(plan, seed);
+  if (choice.is_auto) plan = TrialPlan::automatic(plan.peers, auto_bulk_weight(plan.peers, seed));
   const std::size_t last = plan.peers - 1;
   const double family = random.unit();
   if (choice.resumes) add_restarts(plan, random);
@@ -188,10 +174,38 @@ TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const Tri
   return plan;
 }
 
+// Half of the faults strike the 32 oldest peers, which are the likeliest to own chunks.
+std::size_t draw_victim(Random& random, std::size_t peers) {
+  const std::size_t among = random.chance(0.5) ? std::min<std::size_t>(peers, 32) : peers;
+  return 1 + random.below(among - 1);
+}
+
+TrialPlan draw_large(Random& random, std::optional<std::size_t> chosen_peers) {
+  const std::size_t peers = chosen_peers.value_or(65 + random.below(192));
+  TrialPlan plan =
+      TrialPlan::automatic(peers, 5e4 / static_cast<double>(std::max<std::size_t>(peers, 8)));
+  set_largest_group(plan, default_auto_run().largest_group);
+  plan.pad();
+  std::set<std::size_t> struck;
+  const std::size_t count = std::min<std::size_t>(4 + random.below(7), peers / 2);
+  while (struck.size() < count) {
+    TrainingFault fault{struck.size() % 2 == 0 ? Kind::kill : Kind::freeze,
+                        draw_victim(random, peers)};
+    fault.begins = between(random, 4s, 12s);
+    if (fault.kind == Kind::freeze) fault.lasts = between(random, 2s, 11s);
+    if (struck.insert(fault.peer).second) plan.faults.push_back(fault);
+  }
+  const std::size_t border = draw_victim(random, peers);
+  const Duration begins = between(random, 4s, 9s);
+  plan.faults.push_back({Kind::partition, border, begins, between(random, 2s, 14s)});
+  return plan;
+}
+
 }  // namespace
 
 TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
   Random random(seed);
+  if (choice.is_large) return draw_large(random, choice.peers);
   TrialChoice chosen = choice;
   if (choice.has_sites && !choice.peers)
     chosen.peers = 8 + random.below(random.chance(0.04) ? 33 : 5);
@@ -202,6 +216,42 @@ TrialPlan TrialPlan::draw(std::uint64_t seed, const TrialChoice& choice) {
     make_unequal(plan, random);
   }
   return plan;
+}
+
+TrialPlan TrialPlan::automatic(std::size_t peers, double bulk_weight) {
+  TrialPlan plan;
+  plan.peers = peers;
+  plan.bulk_weight = bulk_weight;
+  plan.run = default_auto_run();
+  plan.run.model = "probe";
+  plan.run.layout = ProbeModel::layout;
+  set_largest_group(plan, 16);
+  plan.run.steps = steps_for(plan.run, steps_of_a_trial * period);
+  return plan;
+}
+
+void TrialPlan::pad() {
+  is_padded = true;
+  run.layout += fmt::format("\nparameter padding [{}] real", ProbeModel::padding);
+}
+
+// A site's link carries a period in int1 within a second.
+void TrialPlan::set_sites(std::vector<std::uint32_t> of_peers, Duration delay, Duration queue) {
+  sites = std::move(of_peers);
+  gateway = {.bytes_per_second_up = 12.5e6,
+             .bytes_per_second_down = 12.5e6,
+             .delay = delay,
+             .queue = queue};
+  bulk_weight = 250;
+  set_largest_group(*this, 64);
+  pad();
+}
+
+void TrialPlan::add_relay(TrainingFault pause, Duration others_pause) {
+  for (std::size_t peer = 0; peer < peers; ++peer) {
+    if (peer == pause.peer) continue;
+    faults.push_back({Kind::pause, peer, pause.begins + pause.lasts - 300ms, others_pause});
+  }
 }
 
 bool TrialPlan::has(Kind kind, std::size_t peer) const {

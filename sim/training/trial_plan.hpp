@@ -1,6 +1,7 @@
-// TrialPlan: one simulated training run and its faults, all drawn from a seed. Pure.
+// TrialPlan: one simulated training run and its faults, drawn from a seed or written out. Pure.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -12,6 +13,9 @@
 #include "sim/options.hpp"
 
 namespace moshpit::sim {
+
+// How long a fault lasts that outlasts the run.
+inline constexpr Duration for_good = std::chrono::hours(24);
 
 struct TrainingFault {
   enum class Kind {
@@ -41,6 +45,7 @@ struct TrialChoice {
   bool is_auto = false;
   bool resumes = false;    // one peer, or all of them, restart
   bool has_sites = false;  // of auto mode: 8 to 40 peers in 2 to 5 sites
+  bool is_large = false;   // of auto mode: 65 to 256 peers, with kills, freezes and a partition
 };
 
 struct TrialPlan {
@@ -60,6 +65,16 @@ struct TrialPlan {
   HostOptions gateway{};               // of each site
 
   static TrialPlan draw(std::uint64_t seed, const TrialChoice& choice = {});
+  // Auto mode with equal peers, groups of up to 16, and no faults.
+  static TrialPlan automatic(std::size_t peers, double bulk_weight = 1);
+
+  // Gives each fragment several chunks, and so several owners.
+  void pad();
+  // `delay` and `queue` are those of each site's gateway. It pads the model.
+  void set_sites(std::vector<std::uint32_t> of_peers, Duration delay, Duration queue);
+  // Adds a pause of `others_pause` for all others, just when the paused peer returns. So that peer
+  // makes some steps alone.
+  void add_relay(TrainingFault pause, Duration others_pause);
 
   double speed_of(std::size_t peer) const { return speeds.empty() ? 1 : speeds[peer]; }
   bool has(TrainingFault::Kind kind, std::size_t peer) const;

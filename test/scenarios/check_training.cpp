@@ -1,10 +1,11 @@
 // Runs seeded training trials under the training checker. The exit code is 1 if it found anything.
-//   check_training [--streaming | --auto | --sites] [--resumes] FIRST_SEED COUNT [PEERS]
+//   check_training [--streaming | --auto | --sites | --large] [--resumes] FIRST_SEED COUNT [PEERS]
 // It prints one line for each seed with findings, and the totals. A count of 1 also shows each step
 // of each peer. Without PEERS, each seed draws 2 to 20. With --streaming, every trial is an
 // outer run with fragments and int4; with --auto, a run in auto mode. With --resumes, one peer or
 // all of them restart from their checkpoints.
-// --sites is auto mode with 8 to 40 peers in 2 to 5 sites.
+// --sites is auto mode with 8 to 40 peers in 2 to 5 sites. --large is auto mode with 65 to 256
+// peers, 2 to 5 kills, about as many freezes and a partition; it ignores the other options.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -62,6 +63,7 @@ int main(int argc, char** argv) {
   moshpit::sim::TrialChoice choice;
   choice.streams = std::erase(words, "--streaming") > 0;
   choice.has_sites = std::erase(words, "--sites") > 0;
+  choice.is_large = std::erase(words, "--large") > 0;
   choice.is_auto = std::erase(words, "--auto") > 0 || choice.has_sites;
   choice.resumes = std::erase(words, "--resumes") > 0;
   if (words.size() == 3) choice.peers = std::max<std::size_t>(2, std::stoull(words[2]));
@@ -69,7 +71,7 @@ int main(int argc, char** argv) {
     return moshpit::sim::check(std::stoull(words[0]), std::stoull(words[1]), choice);
   }
   fmt::print(stderr,
-             "Usage: check_training [--streaming | --auto | --sites] [--resumes] FIRST_SEED COUNT "
-             "[PEERS]\n");
+             "Usage: check_training [--streaming | --auto | --sites | --large] [--resumes] "
+             "FIRST_SEED COUNT [PEERS]\n");
   return 2;
 }
