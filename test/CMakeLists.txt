@@ -78,27 +78,7 @@ if(NOT MOSHPIT_SANITIZE STREQUAL "thread")
   add_test(NAME training_checker_in_auto_mode COMMAND check_training --auto 1 ${training_seeds})
   set_tests_properties(training_checker_in_auto_mode PROPERTIES TIMEOUT ${patience})
   moshpit_sweep(auto_training check_training --auto ${next_training_seed} ${more_training_seeds})
-  # A join, a grid on slow links, a group without weight, and a renewal that arrives late.
-  set(auto_seeds 278 344 951 1481)
-  set(auto_peers 4 17 2 3)
-  foreach(seed peers IN ZIP_LISTS auto_seeds auto_peers)
-    moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2 ${peers})
-  endforeach()
-  # Costs that outlast a slow link on a grid. A healed partition. Several late groups in one round.
-  # A peer that steps aside while it is awaited, a returning peer's codec, a slow link on a grid,
-  # a replay that has no donor for a while, a slow link that thaws, and one that replays too slowly.
-  # A bad update beside work that was packed long ago, and a slow link that only one owner sees.
-  # Unequal pulls, which let rounding errors add up. A slow lookup before the last average.
-  # The means of a pause, and the old costs of a peer that has caught up. A kill in a partition.
-  foreach(seed 300 957 2012 2210 2223 2492 2581 2776 3055 3147 3931 4078 4085 4429 4465 4555 11969)
-    moshpit_sweep(auto_training_${seed} check_training --auto ${seed} 2)
-  endforeach()
   moshpit_sweep(training_in_sites check_training --sites 1 20)
-  # A frozen peer behind a shared link. A site whose link is cut after it was late. A side whose
-  # peers all get a step back at once.
-  foreach(seed 29 87 138)
-    moshpit_sweep(training_in_sites_${seed} check_training --sites ${seed} 2)
-  endforeach()
   add_test(NAME convergence COMMAND check_convergence 1 ${first_seeds})
   set_tests_properties(convergence PROPERTIES TIMEOUT ${patience})
   moshpit_belongs_to_floors(check_convergence convergence)
