@@ -93,7 +93,8 @@ TEST_P(StripedLink, WhatWasSentBeforeTheEndArrives) {
   const Bytes frame(100'000, std::byte{1});
   std::vector<Bytes> frames;
   dialer->send(frame, Priority::bulk);
-  while (stage.run(dialer->drained(0, stage.in(200ms)))) {
+  // On a busy machine, the deadline can pass in the turn in which the frame leaves.
+  while (stage.run(dialer->drained(0, stage.in(200ms))) || dialer->backlog() == 0) {
     ASSERT_LT(frames.size(), 3000U) << "the acceptor reads without limit";
     frames.push_back(frame);
     dialer->send(frame, Priority::bulk);
