@@ -35,7 +35,7 @@ moshpit_floor(net LINKS moshpit_loop moshpit_wire PRIVATE OpenSSL::SSL OpenSSL::
 moshpit_floor(directory LINKS moshpit_net)
 moshpit_floor(match LINKS moshpit_net)
 moshpit_floor(reduce LINKS moshpit_net moshpit_codec)
-moshpit_floor(average LINKS moshpit_directory moshpit_match moshpit_reduce)
+moshpit_floor(average LINKS moshpit_directory moshpit_match moshpit_reduce FOLDERS fleet)
 moshpit_floor(checkpoint LINKS moshpit_wire moshpit_codec)
 moshpit_floor(transfer LINKS moshpit_directory moshpit_codec)
 moshpit_floor(peer LINKS moshpit_average moshpit_transfer moshpit_checkpoint)

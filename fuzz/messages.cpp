@@ -1,6 +1,7 @@
 // The messages of src/wire. A new decoder needs one line at the end of message_parsers().
 #include "fuzz/fuzzer.hpp"
 #include "wire/directory_messages.hpp"
+#include "wire/fleet_messages.hpp"
 #include "wire/health_messages.hpp"
 #include "wire/match_messages.hpp"
 #include "wire/meeting_messages.hpp"
@@ -12,6 +13,7 @@
 #include "wire/reduce_messages.hpp"
 #include "wire/relay_packet.hpp"
 #include "wire/replica_messages.hpp"
+#include "wire/ruling_messages.hpp"
 #include "wire/shape_messages.hpp"
 #include "wire/train_messages.hpp"
 
@@ -29,6 +31,8 @@ template <class Content>
 Bytes with_blank_signature(const Content& content) {
   return joined({encode(content), Bytes(owner_signature_size)});
 }
+constexpr std::uint64_t step_of_rulings = 1000;
+Bytes encoded(const Ruling& ruling) { return encode(ruling, step_of_rulings); }
 Bytes encoded(const Grant& grant) { return with_blank_signature(grant); }
 Bytes encoded(const Orders& orders) { return with_blank_signature(orders); }
 Bytes encoded(const StatePiece& piece) { return encode_piece(piece.piece, piece.values); }
@@ -136,12 +140,20 @@ Parsers message_parsers() {
       family("match answer", decode_match_answer,
              MatchAnswer{MatchReply::redirect, second, contact, {peer}, 3}),
       family("match note", decode_match_note, Assembled{{}, 7, group}, Withdrawal{{}, 1},
-             Redirection{{}, 1, contact}, Declined{}, StepBegun{3}, RoundLate{{3, 1}, second},
-             Renewal{Renewal::Kind::terms, {3, 1}, {}, {{9, 5, note}}}),
+             Redirection{{}, 1, contact}, Declined{}, StepBegun{3}),
       family("reduce note", of_own_round, reduce(TakeStock{3}), reduce(Promise{3, held}),
              reduce(Install{1, {{0, held}}}), reduce(LeftOut{}), reduce(Alive{}),
              reduce(Finished{})),
       family("reduce note of another round", of_any_round, reduce(Install{1, {{0, held}}})),
+      family("fleet message", decode_fleet_message, Banner{contact, 3, true, peer},
+             Join{true, true, {7}, {Seal{2, 5}}}, Welcome{2, {Seal{2, 5}}},
+             Ready{3, note, 5, true, false, 1, {1, 2}, {7}, {peer}},
+             StepCall{3, 5, {0, {contact}, {{0, 1}}}, 1, {0}, {0}, {9}, 5, second, {1, 2}, note},
+             StepPart{3, 5, StepPart::Kind::result, Codec::int1, 2, 3, {{1, SharedBytes(note)}}},
+             Seal{3, 5, {1}, 2, {peer}}, Fetch{3, 5, {1}}, Signal{Signal::Kind::due, 3}),
+      family(
+          "ruling", [](ByteView bytes) { return decode_ruling(bytes, step_of_rulings); },
+          Ruling{{example_provenance()}, {{MemberVerdict()}}, example_provenance()}),
       family("shape", decode_shape, shape),
       family("shape note", decode_shape_note, ShapeNote{4, 3, {}}),
       family("shape question", decode_shape_question, ShapeQuestion{}),

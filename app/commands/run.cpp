@@ -238,7 +238,7 @@ void declare_run_options(CLI::App& command, RunOptions& options) {
           "--group", options.group,
           "Most peers that average together in one round. With more peers, the run uses several "
           "groups and rounds. A group may be twice as large if most peers are behind NAT (default: "
-          "16, or 64 in auto mode)")
+          "16; auto mode ignores it)")
       ->check(CLI::Range(2u, following_group_limit))
       ->excludes(grid);
   command

@@ -120,7 +120,6 @@ class Run {
     options.fragments = scenario_.fragments;
     options.weight = weight_of(index);
     options.window = scenario_.window;
-    options.keeps_groups = scenario_.keeps_groups;
     options.works = scenario_.local_work;
     options.between_steps = scenario_.between_steps;
     options.goes_on = scenario_.local_work || has_aftermath();

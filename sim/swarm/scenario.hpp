@@ -83,8 +83,7 @@ struct Scenario {
   std::size_t lan = 0;
   // From this step to `steps`, each round must average all peers and lose none; 0: not judged.
   std::uint64_t whole_from_step = 0;
-  double grouped = 0;         // of the peers' rounds at least this share must be with others
-  bool keeps_groups = false;  // as in AveragerOptions
+  double grouped = 0;  // of the peers' rounds at least this share must be with others
   bool unequal_weights = false;
   std::vector<Codec> codecs{Codec::fp32};  // the seeds take turns; at least one
   // The steps take turns with so many error-feedback residuals. A round knows nothing else of

@@ -195,7 +195,8 @@ void read_scenario(Section& section, Scenario& scenario, std::string& grid) {
   section.number("grouped", scenario.grouped, 0, 1);
   section.count("whole_from_step", scenario.whole_from_step, 0, steps_limit);
   section.flag("unequal_weights", scenario.unequal_weights);
-  section.flag("keeps_groups", scenario.keeps_groups);
+  bool keeps_groups = false;  // older files have this key, which has no effect
+  section.flag("keeps_groups", keeps_groups);
   section.codecs("codecs", scenario.codecs);
   section.count("fragments", scenario.fragments, 1, steps_limit);
   section.flag("claim_places", scenario.claim_places);

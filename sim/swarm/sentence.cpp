@@ -101,15 +101,6 @@ class Sentence {
   std::string operator()(const Declined& declined) const {
     return "I take no part in round " + declined.round.brief();
   }
-  std::string operator()(const RoundLate& late) const {
-    return fmt::format("a group of step {}, round {} is late", late.time.step, late.time.round);
-  }
-  std::string operator()(const Renewal& renewal) const {
-    constexpr const char* deeds[] = {"renews the group", "has renewed the group",
-                                     "searches for a group", "keeps another group"};
-    return fmt::format("{} in step {}", deeds[static_cast<int>(renewal.kind) - 1],
-                       renewal.time.step);
-  }
   std::string operator()(const StepBegun& begun) const {
     return fmt::format("step {} has begun", begun.step);
   }

@@ -23,7 +23,7 @@ SimulatedHost::SimulatedHost(Participant& participant, const RunPlan& plan, Stud
       steps_made_(loop_) {}
 
 RunSeen SimulatedHost::run() {
-  return {std::max(participant_.averager().newest_step(), run_is_at_), false, loop_.now()};
+  return {std::max(participant_.averager().step_to_join(), run_is_at_), false, loop_.now()};
 }
 
 Duration SimulatedHost::measure(Side side, const std::function<void()>& work) {
@@ -117,9 +117,9 @@ Task<> SimulatedHost::make_step(StepRequest request, std::optional<StepOutcome>&
 
 Task<> SimulatedHost::ring_for_new_steps() {
   while (true) {
-    const std::uint64_t newest = participant_.averager().newest_step();
+    const std::uint64_t newest = participant_.averager().step_to_join();
     const Time later = loop_.now() + std::chrono::hours(1);
-    co_await participant_.averager().await_newer_step(newest, later);
+    co_await participant_.averager().await_step_to_join(newest, later);
     bell_.set();
   }
 }

@@ -132,7 +132,6 @@ Task<> SwarmPeer::join() {
     }
   }
   participant_.averager().observe(*this);
-  if (options_.keeps_groups) participant_.averager().keep_groups();
   if (options_.window > 0) participant_.averager().use_window(options_.window);
 }
 

@@ -40,7 +40,6 @@ struct SwarmPeerOptions {
   bool repeats = false;  // sends every chunk several times
   bool late = false;     // the others are under way: it downloads their state
   bool works = true;     // makes local steps beside the averaging steps
-  bool keeps_groups = false;
   Duration between_steps{0};
   bool goes_on = true;             // averages until it is told to rest, not only `steps` times
   Gate* gate = nullptr;            // between it and its links

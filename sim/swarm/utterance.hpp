@@ -34,10 +34,10 @@ struct NoAnswer {};
 using Utterance =
     std::variant<Unreadable, Hello, Refusal, Ping, Pong, Farewell, NoAnswer, DirectoryQuestion,
                  DirectoryAnswer, DirectoryChange, MatchQuestion, MatchAnswer, Assembled,
-                 Withdrawal, Redirection, Declined, StepBegun, Renewal, RoundLate, ChunkView,
-                 PlanQuestion, OffersQuestion, ManifestQuestion, PieceQuestion, PlanAnswer,
-                 StateOffers, StateManifest, StatePiece, ShapeNote, ShapeQuestion, Shape,
-                 Whereabouts, DialBackQuestion, DialBackAnswer, RollEntry, ReduceNote>;
+                 Withdrawal, Redirection, Declined, StepBegun, ChunkView, PlanQuestion,
+                 OffersQuestion, ManifestQuestion, PieceQuestion, PlanAnswer, StateOffers,
+                 StateManifest, StatePiece, ShapeNote, ShapeQuestion, Shape, Whereabouts,
+                 DialBackQuestion, DialBackAnswer, RollEntry, ReduceNote>;
 
 // `asked`: the protocol of the question, should the frame be an answer, which does not say it. A
 // chunk's values stay in the frame.

@@ -34,7 +34,7 @@ struct FleetOptions {
 };
 
 // 100 Mbit/s and a round trip of 50 ms. Frames weigh so much that a period in int1 takes about as
-// many bytes as one of 25M parameters.
+// many bytes as one of 10M parameters.
 NetworkModel slow_links();
 
 class AutoFleet {

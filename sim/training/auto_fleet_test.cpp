@@ -41,7 +41,7 @@ TEST(AutoFleet, AllPeersFollowLinksThatChange) {
   EXPECT_EQ(cadence_of(fleet).limit, CadenceLimit::local_steps);
   for (std::size_t one = 0; one < 4; ++one) {
     for (std::size_t other = 0; other < one; ++other) {
-      fleet.world().clog(fleet.world().host(one), fleet.world().host(other), 40);
+      fleet.world().clog(fleet.world().host(one), fleet.world().host(other), 80);
     }
   }
   fleet.run_for(15s);
@@ -64,44 +64,21 @@ TEST(AutoFleet, RoundsOverlapOnALongWay) {
   EXPECT_TRUE(fleet.model(3).parameters() == fleet.model(0).parameters());
 }
 
-FleetOptions eleven_on_a_grid() {
-  return {.speeds = {1, 1, 1, 1, 1, 1, 1, 1, 0.5, 0.5, 0.25},
-          .steps = 1000,
-          .network = slow_links(),
-          .largest_group = 8};
-}
-
-TEST(AutoFleet, AGridWithHolesMovesAllReplicasAlike) {
+TEST(AutoFleet, MorePeersThanAGroupOfThePlanHoldEqualAnchors) {
   std::optional<AutoFleet> fleet;
-  std::vector<std::vector<float>> moves(11);
-  FleetOptions options = eleven_on_a_grid();
+  std::vector<std::vector<float>> states(11);
+  FleetOptions options{.speeds = {1, 1, 1, 1, 1, 1, 1, 1, 0.5, 0.5, 0.25},
+                       .steps = 1000,
+                       .network = slow_links(),
+                       .largest_group = 8};
   options.on_step = [&](std::size_t peer, const StepReport& report) {
-    if (report.step != 12 && report.step != 16) return;
-    EXPECT_EQ(report.rounds.at(0).grid.text(), "4x4");
-    const std::vector<float> state = fleet.value().peer(peer).state();
-    moves[peer].resize(state.size());
-    std::ranges::transform(state, moves[peer], moves[peer].begin(), std::minus());
+    if (report.step != 16) return;
+    EXPECT_EQ(report.rounds.at(0).view.count(), 11U);
+    states[peer] = fleet.value().peer(peer).state();
   };
-  fleet.emplace(options).run_for(15s);
-  for (const auto& move : moves) {
-    EXPECT_LT(distance_between(move, moves[0]), 0.05 * norm_of(moves[0]));
-  }
-}
-
-TEST(AutoFleet, AGridWaitsForASlowGroup) {
-  std::map<std::uint64_t, int> in_groups;
-  FleetOptions options = eleven_on_a_grid();
-  std::uint64_t last = 0;  // of the slow peer's steps, before it leaves the rounds
-  options.on_step = [&](std::size_t peer, const StepReport& report) {
-    if (peer == 10 && report.rounds.size() == 2 && report.step == last + 1) ++last;
-    for (const RoundReport& round : report.rounds) {
-      in_groups[report.step] += round.view.count() >= 3 ? 1 : 0;
-    }
-  };
-  options.speed_of_last_link = 0.2;
-  AutoFleet(options).run_for(30s);
-  ASSERT_GE(last, 8U);
-  for (std::uint64_t step = 3; step <= last; ++step) EXPECT_EQ(in_groups[step], 2 * 11) << step;
+  fleet.emplace(options).run_for(8s);
+  EXPECT_GT(norm_of(states[0]), 0);
+  EXPECT_EQ(std::ranges::count(states, states[0]), 11);
 }
 
 }  // namespace

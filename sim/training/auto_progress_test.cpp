@@ -8,7 +8,7 @@
 #include "sim/training/auto_fleet.hpp"
 #include "sim/training/convex_model.hpp"
 #include "sim/training/probe_model.hpp"
-#include "wire/chunk.hpp"
+#include "test/support/fleet_frames.hpp"
 
 namespace moshpit::sim {
 namespace {
@@ -37,7 +37,7 @@ class SlopeModel final : public FleetModel {
 
 TEST(AutoProgress, LateAveragesKeepTheLearningRate) {
   FleetOptions options{.steps = 2000, .network = slow_links()};
-  options.network.bulk_weight = 4e3;
+  options.network.bulk_weight = 8e3;
   options.model = [](Random) { return std::make_unique<SlopeModel>(); };
   AutoFleet fleet(options);
   fleet.run_for(400 * FleetOptions::local_step);  // until the residuals have their size
@@ -143,10 +143,9 @@ TEST(AutoProgress, SecondMomentsAreSharedForATenthOfTheBytes) {
   double of_moments = 0;
   double of_changes = 0;
   fleet.world().on_delivery([&](Time, const Host&, const Host&, ByteView frame) {
-    const auto chunk = decode_chunk(frame);
-    if (!chunk) return;
-    (chunk->header.codec == Codec::bf16 ? of_moments : of_changes) +=
-        static_cast<double>(frame.size());
+    const auto part = fleet_message_in<StepPart>(frame);
+    if (!part) return;
+    (part->codec == Codec::bf16 ? of_moments : of_changes) += static_cast<double>(frame.size());
   });
   fleet.run_for(100s);
   EXPECT_GE(moments_written(fleet, 3) - before, 3);

@@ -217,5 +217,16 @@ TEST(AutoRegression, AWholeSideGetsAStepBackAtOnce) {
   expect_no_findings(plan, 138);
 }
 
+TEST(AutoRegression, TwoPeersAreCutOffWhileNearlyAllPause) {
+  TrialPlan plan = TrialPlan::automatic(32, 3750);
+  plan.faults = {{Fault::kill, 31, 6'375'264'283ns},
+                 {Fault::pause, 1, 4'437'011'557ns, 3'934'779'904ns}};
+  plan.add_relay(plan.faults.back(), 3'404'162'455ns);
+  plan.faults.push_back({Fault::partition, 2, 7'431'317'048ns, 8'579'473'083ns});
+  plan.faults.push_back({Fault::nan_batches, 7, 0s, for_good});
+  plan.faults.push_back({Fault::huge_batch, 0, 11'773'681'292ns});
+  expect_no_findings(plan, 11549);
+}
+
 }  // namespace
 }  // namespace moshpit::sim

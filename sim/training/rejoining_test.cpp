@@ -55,9 +55,10 @@ class Rejoining : public ::testing::Test {
 TEST_F(Rejoining, APeerThatMissesStepsReplaysThem) {
   start();
   fleet->world().host(3).freeze();
-  fleet->run_for(2500ms);
+  fleet->run_for(4s);  // until its links have closed, or it would get the results on them
   ASSERT_EQ(group, 3U);
   fleet->world().host(3).thaw();
+  longest_step = 0s;
   expect_all_back_without_repair(6s);
   EXPECT_LE(fp32_bytes, model_bytes / 2) << "only the fragments of the rounds that it was in";
 }

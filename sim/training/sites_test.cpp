@@ -3,7 +3,9 @@
 #include <memory>
 #include <numeric>
 
+#include "base/chunk_layout.hpp"
 #include "sim/training/auto_fleet.hpp"
+#include "test/support/fleet_frames.hpp"
 #include "wire/chunk.hpp"
 #include "wire/replica_messages.hpp"
 
@@ -79,7 +81,9 @@ class SitesTest : public ::testing::Test {
 
   void count(const Host& from, const Host& to, ByteView frame) {
     const auto chunk = decode_chunk(frame);
-    if (chunk && site_of(from) == 0 && site_of(to) != 0) values_out += chunk->header.elements;
+    const auto part = fleet_message_in<StepPart>(frame);
+    if (part && site_of(from) == 0 && site_of(to) != 0)
+      values_out += part->chunks.size() * ChunkLayout(TallyModel::size / 4).chunk_elements();
     if (chunk && chunk->header.codec == Codec::fp32) {
       fp32_values += chunk->header.elements;
       repaired += chunk->header.weight > 0 ? chunk->header.elements : 0;
@@ -183,10 +187,9 @@ TEST_F(SitesTest, NewcomersToALonePeerDownloadTheModelOnce) {
   EXPECT_EQ(fp32_values, 0U) << "beside the downloads";
 }
 
-// The downloads fill the members' links. With some seeds, a group's announcement then comes again
-// during the next search. With others, the newcomers' answers would use up a search's time.
+// The downloads fill the members' links.
 class CrowdTest : public SitesTest, public ::testing::WithParamInterface<std::uint64_t> {};
-INSTANTIATE_TEST_SUITE_P(Seeds, CrowdTest, ::testing::Values(1, 3, 4, 15));
+INSTANTIATE_TEST_SUITE_P(Seeds, CrowdTest, ::testing::Values(1, 2, 3, 4, 15));
 
 TEST_P(CrowdTest, NewcomersToARunningGroupPassTheModelOn) {
   start({0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, 4e6, GetParam());

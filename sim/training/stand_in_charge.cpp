@@ -9,6 +9,7 @@
 #include "net/network.hpp"
 #include "wire/chunk.hpp"
 #include "wire/envelope.hpp"
+#include "wire/fleet_messages.hpp"
 #include "wire/relay_packet.hpp"
 #include "wire/replica_messages.hpp"
 #include "wire/state_pieces.hpp"
@@ -20,7 +21,8 @@ namespace {
 // The share of values in the frames of a full chunk in int1.
 double usual_share_of_values() {
   const auto values = static_cast<double>(2 * encoded_size(Codec::int1, 256));
-  return values / (values + 2 * seed_size + contribution_header_size + result_header_size);
+  constexpr double headers = 40;  // of a contribution and a result, in parts of a few chunks
+  return values / (values + 2 * seed_size + headers);
 }
 
 // A packed chunk has one seed, however long it is.
@@ -60,6 +62,15 @@ std::size_t value_bytes(const Envelope& envelope, ByteView payload) {
     case Protocol::reduce: {
       const auto chunk = decode_chunk(payload);
       return chunk ? value_bytes(chunk->header.codec, chunk->values) : 0;
+    }
+    case Protocol::fleet: {
+      const auto message = decode_fleet_message(payload);
+      const StepPart* const part = message ? std::get_if<StepPart>(&*message) : nullptr;
+      if (part == nullptr) return 0;
+      std::size_t bytes = 0;
+      for (const StepPart::Chunk& chunk : part->chunks)
+        bytes += value_bytes(part->codec, chunk.values.view());
+      return bytes;
     }
     case Protocol::pieces: {
       const auto question = decode_replica_question(payload);

@@ -197,7 +197,7 @@ bool TrainingChecker::groups_are_connected(const Step& step) {
 // On a grid of several dimensions a peer may be alone in its row and column, but few are.
 bool TrainingChecker::all_met(const Step& step) const {
   const std::set<std::size_t> peers = members();
-  const bool fit_into_one = peers.size() <= plan_.run.largest_group;
+  const bool fit_into_one = plan_.fits_one_group(peers.size());
   const auto met = static_cast<std::size_t>(std::ranges::count_if(peers, [&](std::size_t peer) {
     const auto visit = step.find(peer);
     return visit != step.end() && visit->second.largest_group >= (fit_into_one ? peers.size() : 2);
@@ -237,8 +237,7 @@ void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
   // Each of a grid's two dimensions has a round.
   const double on_a_grid = mixing_error * (1 + 2 * error_of_a_round(plan_.run.codec));
   // After many peers have paused, a step can have one dimension although they need several groups.
-  const bool is_one_group =
-      first.has_one_dimension && survivors().size() <= plan_.run.largest_group;
+  const bool is_one_group = first.has_one_dimension && plan_.fits_one_group(survivors().size());
   const double granted = is_one_group ? rounding_error : on_a_grid;
   for (const auto& [peer, visit] : step) {
     if (!met_twice(peer) || plan_.has(Fault::broken, peer)) continue;
@@ -301,8 +300,7 @@ void TrainingChecker::note_delay(std::size_t peer, const StepReport& report, Dur
 
 void TrainingChecker::check_reunion(const TrainingFault& partition) {
   const Duration healed = partition.begins + partition.lasts;
-  if (healed != plan_.calm_from() || members().size() < 2 || plan_.peers > plan_.run.largest_group)
-    return;
+  if (healed != plan_.calm_from() || members().size() < 2) return;
   if (reunited_at_ && *reunited_at_ <= healed + merge_takes) return;
   findings_.add("T8", reunited_at_ ? fmt::format("the sides took {:.1f} s to merge",
                                                  seconds(*reunited_at_ - healed))

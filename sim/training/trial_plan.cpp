@@ -289,7 +289,7 @@ bool TrialPlan::needs_no_download() const {
   for (std::size_t peer = 0; peer < peers; ++peer) {
     if (has_slow_link(peer)) return false;
   }
-  return run.mode == TrainingMode::automatic && peers <= run.largest_group && !oversleeper &&
+  return run.mode == TrainingMode::automatic && !oversleeper &&
          std::ranges::all_of(faults, keeps_anchors);
 }
 

@@ -77,6 +77,9 @@ struct TrialPlan {
   void add_relay(TrainingFault pause, Duration others_pause);
 
   double speed_of(std::size_t peer) const { return speeds.empty() ? 1 : speeds[peer]; }
+  bool fits_one_group(std::size_t size) const {
+    return run.mode == TrainingMode::automatic || size <= run.largest_group;
+  }
   bool has(TrainingFault::Kind kind, std::size_t peer) const;
   // Its link is far slower than those among most others, so it may leave the rounds.
   bool has_slow_link(std::size_t peer) const;

@@ -184,14 +184,14 @@ void AutoTraining::end_turn(StepOutcome outcome, Duration computing) {
   if (const auto& review = outcome.review) {
     is_outside_ = review->is_outside;
     if (review->run_state) arrival_ = review->run_state;
-    const bool is_in_group = !outcome.report.rounds.empty() && is_shared(outcome);
+    const bool is_in_group = !outcome.report.rounds.empty() && has_common_mean(outcome);
     is_level = is_in_group && !is_outside_ && !review->is_behind;
   }
   timetable_.turn_ended(outcome, computing);
   const bool came_back = outcome.report.rounds.empty();
   const std::shared_ptr<const Review> review = outcome.review;
   const std::uint64_t step = outcome.report.step;
-  const bool has_others = !came_back && is_shared(outcome);
+  const bool has_others = !came_back && has_common_mean(outcome);
   turns_.settle(std::move(outcome));
   if (came_back) timetable_.turn_came_back(turns_.latest_step());
   if (!came_back) {

@@ -1,10 +1,10 @@
 #include "auto/cost_meter.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/codec_traits.hpp"
+#include "base/fragments.hpp"
 #include "base/provenance.hpp"
 
 namespace moshpit {
@@ -31,13 +31,13 @@ void CostMeter::exchanged(Duration took, std::size_t handed_over) {
   copying_.add(seconds(std::exchange(copied_, {})) * fragments_ / std::exchange(handed_over_, 0));
 }
 
-// The member that has left may have set the pace. The groups of a grid change all the time.
+// The member that has left may have set the pace.
 void CostMeter::follow_group(const RoundReport& round) {
   steps_with_old_costs_ = std::max(0, steps_with_old_costs_ - 1);
-  if (round.outcome != RoundOutcome::averaged || round.grid.dimensions() > 1) return;
+  if (round.outcome != RoundOutcome::averaged) return;
   if (round.members.size() >= std::exchange(members_, round.members.size())) return;
   forget_group();
-  steps_with_old_costs_ = 2;  // this one, and the one that overlaps with it
+  steps_with_old_costs_ = most_steps_at_once;  // this one, and those that overlap with it
 }
 
 void CostMeter::forget_group() {
@@ -50,26 +50,24 @@ void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
   if (review.round_trip > Duration{0}) round_trips_.add(seconds(review.round_trip));
   follow_group(outcome.report.rounds.back());
   const double between_steps = seconds(computing);
-  double per_byte = std::numeric_limits<double>::max();
-  double bytes = 0;
-  for (const RoundReport& round : outcome.report.rounds) {
-    if (round.outcome != RoundOutcome::averaged) continue;
-    const auto moved = static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
-    const double took = sending_time(seconds(round.reducing), round_trips_.least());
-    if (moved > 0) per_byte = std::min(per_byte, took / moved);
-    bytes += moved;
-    computing += round.phases.codec + round.phases.sum;
-  }
+  const RoundReport& round = outcome.report.rounds.back();
+  const auto bytes = static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
+  computing += round.phases.codec + round.phases.sum;
   computing_.add(has_free_core_ ? 0 : fragments_ * seconds(computing));
-  if (bytes == 0) return;
-  // A slower round on a grid shows the link of another member, which reports that itself.
-  double sending = per_byte * bytes;
+  if (bytes == 0 || round.outcome != RoundOutcome::averaged || review.has_listened) return;
+  // A round also waits for other members, which report their links themselves.
+  double sending = sending_time(seconds(round.reducing), round_trips_.least());
+  if (review.sending > Duration{0}) sending = seconds(review.sending);
   // A limiter lets short bursts pass at full speed.
   if (review.bandwidth_limit > 0) sending = std::max(sending, bytes / review.bandwidth_limit);
   const double whole = seconds(outcome.report.duration) + between_steps;
   const double bits = bits_per_value(review.provenance.tempo->codec);
   steps_.add(whole);
-  latency_.add(fragments_ * std::max(0.0, whole / (review.can_overlap ? 2 : 1) - sending));
+  latency_.add(
+      fragments_ *
+      std::max(0.0,
+               whole / (review.can_overlap ? std::min<double>(fragments_, most_steps_at_once) : 1) -
+                   sending));
   sending_.add(fragments_ * sending / bits);
   bytes_.add(fragments_ * bytes / bits);
 }

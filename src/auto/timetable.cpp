@@ -101,7 +101,8 @@ Duration Timetable::period() const {
 Duration Timetable::between_steps() const {
   const Duration step = meter_.averaging_step();
   if (!can_overlap_ || !agreed_) return step;
-  return std::clamp(period_of_link(agreed_->costs) / plan_.fragments, step / 2, step);
+  return std::clamp(period_of_link(agreed_->costs) / plan_.fragments, step / steps_at_once(plan_),
+                    step);
 }
 
 // Near the end, the step under way may turn out to be the last one, and nobody would come.

@@ -29,6 +29,11 @@ Packed chunks_of(Packed sent, const StepOutcome& outcome, ChunkOutcome fate) {
 
 }  // namespace
 
+bool has_common_mean(const StepOutcome& outcome) {
+  const bool has_company = outcome.review->provenance.tempo.value_or(Tempo()).costs.has_company;
+  return has_company ? !replaced_nothing(outcome) : is_shared(outcome);
+}
+
 Turns::Turns(const RunPlan& plan, const FragmentShapes& shapes, Replica& replica, LocalModel& local,
              Mishaps& mishaps)
     : plan_(plan),
@@ -82,6 +87,7 @@ StepRequest Turns::begin_change(Step& step) {
 
   Submission submission{inspect(step, {norm_of(step.given)}), replica_.anchor(fragment), buffers};
   submission.provenance.is_check = checks;
+  submission.provenance.missed_samples = parts_[fragment].missed_samples;
   submission.provenance.strikes = step.strikes = strikes_;
   submission.provenance.ends_run = step.order.tempo.value_or(Tempo()).all_end;
   submission.provenance.brings_state = checks || replica_.lineage(fragment).is_state_needed();
@@ -207,6 +213,10 @@ void Turns::settle(StepOutcome outcome) {
     const bool is_lone = keeps_work && !step.order.others_began && met_nobody(outcome.report);
     const double of_group = replaced_nothing(outcome) ? 0 : review.samples;
     lineage.settle(review, is_lone && can_take_own_work(step) ? step.order.samples : of_group);
+    double& missed = parts_[step.fragment].missed_samples;
+    const bool has_missed =
+        keeps_work && !is_lone && (replaced_nothing(outcome) || review.has_listened);
+    missed = has_missed ? missed + step.order.samples : 0;
     take_repair(step, review, keeps_work);
     is_lone ? take_own_work(step) : take_change(step, outcome);
     if (keeps_work && !is_lone && !step.order.tempo) take_last_work(step, outcome);
@@ -230,18 +240,20 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   if (!has_state || replaced_nothing(outcome)) return change.step_failed();
   // Work that a failed step has given back can come without weight, while this peer pauses.
   const bool had_weight = step.order.samples > 0;
-  const bool counts = had_weight && contains_all_of_mine(outcome);
+  const auto mine =
+      static_cast<std::size_t>(std::ranges::count(outcome.chunks, ChunkOutcome::averaged));
+  const bool counts = had_weight && mine > 0;
   if (counts && review.is_too_old) {
     mishaps_.batches_lost += static_cast<double>(part.steps_begun) / plan_.fragments;
   }
-  if (counts) part.steps_begun = 0;
+  if (counts)
+    part.steps_begun = part.steps_begun * (outcome.chunks.size() - mine) / outcome.chunks.size();
   const std::optional<Tempo>& tempo = review.provenance.tempo;
-  const bool is_in_group = tempo && !review.is_outside && is_shared(outcome);
+  const bool is_in_group = tempo && !review.is_outside && has_common_mean(outcome);
   has_met_others_ = true;
   const bool follows_rule = is_in_group && step.order.edit == EditRole::none;
   if (follows_rule) {
-    part.rule.observe(tempo->stride, tempo->position, step.order.last_position,
-                      outcome.report.rounds.size() == 1);
+    part.rule.observe(tempo->stride, tempo->position, step.order.last_position);
   }
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
@@ -326,6 +338,7 @@ void Turns::anchors_loaded(bool keeps_work) {
     local_.hold(i, false);
     local_.changes()[i].anchor_jumped(replica_.anchor(i));
     if (keeps_work) continue;
+    parts_[i].missed_samples = 0;
     mishaps_.batches_lost +=
         static_cast<double>(std::exchange(parts_[i].steps_begun, 0)) / plan_.fragments;
   }

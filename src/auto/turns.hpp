@@ -26,6 +26,9 @@ struct Mishaps {
   double batches_lost = 0;    // for whatever reason
 };
 
+// Whether the step has a mean that other peers apply too. Some chunks may lack one.
+bool has_common_mean(const StepOutcome& outcome);
+
 class Turns {
  public:
   struct Order {
@@ -66,6 +69,7 @@ class Turns {
     UpdateRule rule{};
     std::optional<Magnitude> update{};  // the latest one that was not zero
     std::uint64_t steps_begun = 0;  // local ones in steps that are under way, or came to nothing
+    double missed_samples = 0;      // as in Provenance
     bool is_empty = false;          // its work was discarded, and no step has been made since
     // Most closing steps are given the same state again.
     Values closed_with{};

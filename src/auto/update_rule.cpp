@@ -98,8 +98,7 @@ std::optional<double> UpdateRule::follow_direction(const Stride& group) {
 // minimum and in any oscillation, and 1 on a straight path. At 0.25, as in noisy training that
 // still progresses, the mean gets one peer's length, as Adam's step on all batches would have. The
 // owners' momentum is smooth, and may raise the exponent to 1 while progress lasts.
-void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint64_t last_position,
-                         bool has_momentum) {
+void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint64_t last_position) {
   if (group.steps <= 0) return;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
   const std::optional<double> cosine = follow_direction(group);
@@ -123,8 +122,7 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
   renewal_ = memory > group.fastest_steps ? group.fastest_steps / memory : 1;
   const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
   gain_of_lead_ = gain_with(renewal_ * trust);
-  gain_ =
-      has_momentum ? gain_with(std::max(trust, warmth_at(position, 0) * progress_)) : gain_of_lead_;
+  gain_ = gain_with(std::max(trust, warmth_at(position, 0) * progress_));
 }
 
 // The owners' momentum reaches the weights only by the pull. After a long period, all of the way

@@ -18,7 +18,7 @@
 //    the next change, so it is Nesterov momentum that needs no memory. Where the local steps reach
 //    a minimum anyway they undo it, which keeps it stable where a higher learning rate is not.
 //    At short periods, e holds a momentum with a longer memory, which takes over the part for
-//    noise. A grid does without that part, because a large lead would oscillate there too.
+//    noise.
 // 6. A mean is late, so the pull shrinks by the share of `sent` that the peer has undone meanwhile.
 //    It would bring back a spike that is over. Otherwise all peers have the same pull, so that
 //    their rounding errors cancel. It is below 1, because all of the way at once could feed the
@@ -50,10 +50,9 @@ class UpdateRule {
  public:
   // What this peer tells its group, after so many local steps have made that change.
   Stride report(const ChangeSketch& change, std::uint64_t steps);
-  // The group has averaged at this position. On a grid its owners change, and keep no momentum.
+  // The group has averaged at this position.
   // An endless run has the last position 0.
-  void observe(const Stride& group, std::uint64_t position, std::uint64_t last_position,
-               bool has_momentum);
+  void observe(const Stride& group, std::uint64_t position, std::uint64_t last_position);
 
   Merge merge() const;
   Carry carry() const;

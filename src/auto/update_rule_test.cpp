@@ -16,7 +16,6 @@ struct RuleFleet {
   double drift = 1;
   double noise = 0;
   bool turns_back = false;  // in every other turn
-  bool has_momentum = true;
   std::uint64_t position = 1000;
   std::uint64_t last_position = 0;
 
@@ -51,7 +50,7 @@ struct RuleFleet {
         }
         group.add(rules[peer].report(change, steps[peer]), count / all);
       }
-      for (UpdateRule& rule : rules) rule.observe(group, position, last_position, has_momentum);
+      for (UpdateRule& rule : rules) rule.observe(group, position, last_position);
       sum += turn < turns ? 0 : figure(rules[0]);
     }
     return sum / turns;
@@ -113,27 +112,14 @@ TEST(UpdateRule, TheOwnersMomentumIsWarmedUp) {
   fleet.position = 10;
   fleet.last_position = 60;
   const double early = fleet.gain();
-  fleet.has_momentum = false;
-  EXPECT_EQ(early, fleet.gain());
+  EXPECT_EQ(fleet.mean_of([](const UpdateRule& rule) { return rule.carry().of_sum; }), 0);
   EXPECT_GT(late, 1.2 * early);
 }
 
-TEST(UpdateRule, WithoutOwnersThatStayTheLeadMakesAllOfTheGain) {
-  const RuleFleet grid{.steps = {40, 40, 40, 40}, .noise = 6, .has_momentum = false};
-  EXPECT_GT(grid.gain(), 1.2);
-  EXPECT_NEAR(grid.steady_move(), grid.gain(), 1e-6);
-}
-
 // A larger lead would resonate with the optimizers' momentum.
-TEST(UpdateRule, AGridHasTheLeadAndThePullOfOneGroup) {
+TEST(UpdateRule, AShortPeriodHasLittleLead) {
   const RuleFleet group{.steps = std::vector<std::uint64_t>(64, 1), .noise = 4};
-  RuleFleet grid = group;
-  grid.has_momentum = false;
-  const auto lead = [](const UpdateRule& rule) { return rule.merge().lead; };
-  EXPECT_LT(grid.mean_of(lead), 0.1);
-  EXPECT_EQ(grid.mean_of(lead), group.mean_of(lead));
-  EXPECT_EQ(grid.pull(), group.pull());
-  EXPECT_EQ(grid.mean_of([](const UpdateRule& rule) { return rule.carry().of_sum; }), 0);
+  EXPECT_LT(group.mean_of([](const UpdateRule& rule) { return rule.merge().lead; }), 0.1);
 }
 
 TEST(UpdateRule, OnlyShortPeriodsOfProgressPullAllTheWay) {
@@ -147,8 +133,8 @@ TEST(UpdateRule, ANewcomerHasThePullOfTheOthers) {
   const Stride group{{1}, 4, 4, 1, 0.8F};
   UpdateRule member;
   UpdateRule newcomer;
-  for (int turn = 0; turn < 20; ++turn) member.observe(group, 1000, 0, true);
-  newcomer.observe(group, 1000, 0, true);
+  for (int turn = 0; turn < 20; ++turn) member.observe(group, 1000, 0);
+  newcomer.observe(group, 1000, 0);
   EXPECT_EQ(newcomer.merge().pull, member.merge().pull);
 }
 

@@ -1,7 +1,6 @@
 #include "average/averager.hpp"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <fmt/format.h>
 #include <utility>
@@ -10,7 +9,6 @@
 #include "base/assert.hpp"
 #include "base/hash.hpp"
 #include "base/provenance.hpp"
-#include "base/random.hpp"
 #include "codec/codec.hpp"
 #include "reduce/agreement.hpp"
 #include "reduce/partition.hpp"
@@ -33,17 +31,11 @@ StepOutcome outcome_of(StepReport report, WeightedVector vector, Reviewer* revie
   return outcome;
 }
 
-// All groups of a grid have the same one, so that equal contributions give them equal means.
-std::uint32_t rotation_seed_of(RoundTime time) {
-  return static_cast<std::uint32_t>(Random(time.step * rounds_limit + time.round).next());
-}
-
 }  // namespace
 
 Averager::Averager(Network& network, Directory& directory, AveragerOptions options)
     : network_(network),
       directory_(directory),
-      keeps_groups_(options.keeps_groups),
       surveyor_(network, directory, options.run, options.grid, options.largest_group,
                 [this] { return newest_step(); }),
       choice_(surveyor_.at(0), options.largest_group),
@@ -57,11 +49,10 @@ Averager::Averager(Network& network, Directory& directory, AveragerOptions optio
       [this](const RoundId& round, const PeerId& member) { all_reduce_.declined(round, member); });
   surveyor_.when_lost([this](const PeerId& peer, LinkEnd end) { note_lost(peer, end); });
   surveyor_.when_changed([this] { move_to_coming_shape(); });
-  if (keeps_groups_) {
+  if (options.fleet) {
+    fleet_.emplace(network, directory, matchmaking_, options.run, *std::move(options.fleet));
     all_reduce_.expect_overlap();
     matchmaking_.expect_frequent_steps();
-    surveyor_.notice_holes();
-    choice_.close_holes();
   }
   // A grid that follows its peers began for as many as were expected, about.
   patience_.expect_holes(options.largest_group > 0);
@@ -75,40 +66,30 @@ Task<StepOutcome> Averager::step(StepRequest request, Reviewer* reviewer) {
   StepReport report{clock_, {}, Duration{0}};
   std::vector<Values> kept;
   const Time began = step_began_;
-  for (std::uint32_t i = 0, rounds = choice_.rounds(); i < rounds; ++i) {
+  for (std::uint32_t i = 0, rounds = fleet_ ? 1 : choice_.rounds(); i < rounds; ++i) {
     const RoundTime time{report.step, i};
-    auto round_report = co_await round(time, vector);
+    Task<RoundReport> next =
+        fleet_ ? fleet_round(time, vector, request.submission.get()) : round(time, vector);
+    auto round_report = co_await next;
     report.rounds.push_back(std::move(round_report));
     if (request.keep_each_round) kept.push_back(vector.values);
   }
   if (clock_ == report.step) co_await conclude_step(request.unhurried);
-  leave();
   report.duration = network_.loop().now() - began;
   if (travel.codec != Codec::fp32) travel.debts[request.fragment].take_back(vector);
-  if (vector.owner_residuals.empty()) travel.owner_residuals.erase(request.fragment);
   StepOutcome outcome = outcome_of(std::move(report), std::move(vector), reviewer);
   outcome.values_after_round = std::move(kept);
   co_return outcome;
 }
 
 Task<> Averager::conclude_step(bool is_unhurried) {
-  gate_.close();
-  const Time schedule_ends = step_began_ + patience_.until_end_of(choice_.rounds() - 1);
-  const bool hold = is_unhurried && choice_.saw_hole() && anybody_there();
-  if (hold) co_await matchmaking_.await_newer_step(clock_, schedule_ends);
+  const std::uint64_t step = clock_;
+  if (is_unhurried && choice_.saw_hole() && anybody_there()) {
+    const Time schedule_ends = step_began_ + patience_.until_end_of(choice_.rounds() - 1);
+    co_await matchmaking_.await_newer_step(clock_, schedule_ends);
+  }
   co_await sit_out_an_outage();
-  end_step();
-}
-
-void Averager::enter() {
-  gate_.enter();
-  asked_for_ = 0;
-  matchmaking_.set_busy(keeps_groups_);
-}
-
-void Averager::leave() {
-  gate_.leave();
-  if (!gate_.is_busy()) matchmaking_.set_busy(false);
+  if (clock_ == step) end_step();
 }
 
 // Whoever is cut off averages no faster than it did with the others: it is to be where they are
@@ -139,8 +120,9 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
   content_ = has_content ? request.content ^ std::bit_cast<std::uint64_t>(request.weight) : 0;
   all_reduce_.use(travel.codec);
   const bool is_packed = request.submission && !request.submission->change.empty();
-  WeightedVector vector = is_packed ? packed_vector(request, travel)
-                                    : WeightedVector(std::move(request.values), request.weight);
+  WeightedVector vector =
+      is_packed ? WeightedVector::of_packed(request.submission->change, request.weight)
+                : WeightedVector(std::move(request.values), request.weight);
   vector_bytes_ = encoded_size(travel.codec, vector.size());
   // On a grid of one dimension all others were in the group that this peer comes from, if any.
   const bool one_group = encounters_.peers() && key_grid().dimensions() == 1;
@@ -153,22 +135,9 @@ WeightedVector Averager::prepare(StepRequest& request, Travel& travel) {
   return vector;
 }
 
-// Only the members of a kept group own the same chunks in the next step.
-WeightedVector Averager::packed_vector(const StepRequest& request, Travel& travel) {
-  WeightedVector vector = WeightedVector::of_packed(request.submission->change, request.weight);
-  const std::optional<Carry> carry = request.submission->carry;
-  if (keeps_group() && choice_.rounds() == 1 && carry) {
-    vector.carry = *carry;
-    travel.owner_residuals[request.fragment].resize(vector.weights.size());
-    vector.owner_residuals = travel.owner_residuals[request.fragment];
-  }
-  return vector;
-}
-
 void Averager::begin_step(const StepRequest& request) {
-  MOSHPIT_ASSERT(gate_.is_open());
+  MOSHPIT_ASSERT(fleet_ || !under_way_);
   if (under_way_) end_step();
-  enter();
   if (request.unhurried) patience_.works_for(Duration{0});  // nobody trains between such steps
   under_way_ = true;
   waited_ = Duration{0};
@@ -176,9 +145,9 @@ void Averager::begin_step(const StepRequest& request) {
   clock_ = coming_step(request.step);
   step_began_ = network_.loop().now();
   matchmaking_.step_begins(clock_);
-  if (!keeps_groups_) surveyor_.step_begins();
+  if (fleet_) return matchmaking_.clock_moved().set();  // step_to_join() may have moved
+  surveyor_.step_begins();
   take_standpoint(request.rounds);
-  if (keeps_groups_ && !keeps_group()) surveyor_.step_begins();
 }
 
 void Averager::end_step() {
@@ -187,8 +156,8 @@ void Averager::end_step() {
   // By then the first round is over for everybody, and who was in it is written down.
   const Duration settled = patience_.until_end_of(0) + patience_.share();
   const Duration since = network_.loop().now() - step_began_;
+  if (fleet_) return encounters_.step_ended(fleet_grid(fleet_->size()), 1, since);
   encounters_.step_ended(key_grid(), choice_.rounds(), since);
-  if (keeps_group()) return;
   surveyor_.step_ended(clock_, std::max(settled - since, patience_.share()), peers_there());
 }
 
@@ -201,7 +170,6 @@ double Averager::peers_there() const {
 
 Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   if (observer_) observer_->round_begins(time, vector);
-  vector.rotation_seed = rotation_seed_of(time);
   const Time began = network_.loop().now();
   auto group = co_await find_group(time);
   const Duration matching = network_.loop().now() - began;
@@ -209,18 +177,13 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
   key_ = claims_.key();
   std::string key = key_.text();
   move_on(time, group);
-  Reviewer* const reviewer = reviewer_;  // the next step may replace both
-  const Grid grid = choice_.grid();
-  if (reviewer) reviewer->group_formed(group ? &*group : nullptr, grid, vector);
-  if (reviewer && group) group->sites = reviewer->sites();
-  if (reviewer && !reviewer->needs_group_again() && can_overlap()) gate_.admit_next();
+  if (reviewer_) reviewer_->group_formed(group ? &*group : nullptr, choice_.grid(), vector);
   auto report = co_await reduce(std::move(group), vector);
   report.time = time;
-  report.grid = grid;
+  report.grid = choice_.grid();
   report.group = std::move(key);
   report.matching = matching;
-  review_group(report);
-  if (reviewer) reviewer->round_ended(report);
+  if (reviewer_) reviewer_->round_ended(report);
   if (observer_) observer_->round_ended(report, vector);
   co_return report;
 }
@@ -228,7 +191,6 @@ Task<RoundReport> Averager::round(RoundTime time, WeightedVector& vector) {
 Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& vector) {
   RoundReport alone;
   alone.ended = network_.loop().this_instant();
-  if (!group) vector.owner_residuals = {};
   if (!group) co_return alone;
   const std::uint64_t content =
       std::exchange(content_, 0);  // of what comes now nobody has made one
@@ -236,7 +198,6 @@ Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& v
     content_ = content;
     co_return report_of_agreement(*group, vector, alone.ended);
   }
-  if (reviewer_ && reviewer_->codec()) all_reduce_.use(*reviewer_->codec());
   const RoundLimits limits = all_reduce_.limits(*group, vector.size());
   auto report = co_await all_reduce_.reduce(*std::move(group), vector, limits);
   report.deadline = limits.round;
@@ -249,16 +210,11 @@ Task<RoundReport> Averager::reduce(std::optional<Group> group, WeightedVector& v
 }
 
 Task<RoundReport> Averager::average_state_in(Group group, WeightedVector& state, Extra what) {
-  constexpr std::array names{"state", "moments", "merge"};
-  const std::string_view name = names.at(static_cast<std::size_t>(what));
+  const std::string_view name = what == Extra::merge ? "merge" : "state";
   group.id = RoundId{Hasher().add(as_bytes(name)).add(group.id.bytes).digest()};
-  all_reduce_.use(what == Extra::merge   ? state.packed.chunks.front().codec
-                  : what == Extra::state ? states_.codec
-                                         : Codec::bf16);
+  all_reduce_.use(what == Extra::merge ? state.packed.chunks.front().codec : states_.codec);
   const RoundLimits limits = all_reduce_.limits(group, state.size());
-  enter();
   auto report = co_await all_reduce_.reduce(std::move(group), state, limits);
-  leave();
   co_return report;
 }
 
@@ -266,8 +222,6 @@ Task<std::optional<Group>> Averager::find_group(RoundTime time) {
   // Without a link to anybody there is nobody to wait for; a newcomer dials first and comes to the
   // next round.
   if (!anybody_there()) co_return std::nullopt;
-  auto renewed = co_await renew_group(time);
-  if (renewed) co_return renewed;
   const bool hosted = co_await find_host(time);
   if (!hosted) patience_.saw_guests();  // this peer is one, where others have room
   if (!hosted) co_return std::nullopt;
@@ -284,7 +238,7 @@ Task<std::optional<Group>> Averager::find_group(RoundTime time) {
 // Where nobody accepts connections, nobody can ask anybody for a group: this peer waits, or goes on
 // to another key (claims.hpp).
 Task<bool> Averager::find_host(RoundTime time) {
-  if (accepts() || (keeps_group() && matchmaking_.expects_host())) co_return true;
+  if (accepts()) co_return true;
   Event over(network_.loop());
   TaskGroup waits(network_.loop());
   host_until_ = network_.loop().now() + patience_left(time.round);
@@ -320,14 +274,7 @@ Search Averager::search_for(RoundTime time) {
   search.key = presence_->key();
   search.time = time;
   search.group_size = choice_.group_size();
-  search.digits = choice_.fewer_digits(choice_.shape());
   search.everybody = choice_.everybody();
-  search.keeps_group = keeps_group();
-  // The live peers include those that catch up, follow or are frozen.
-  if (keeps_group() && matchmaking_.kept().has_group()) {
-    search.everybody = std::min(search.everybody, matchmaking_.kept().expected().size() + 1);
-  }
-  search.awaits_busy = keeps_groups_;
   search.oldest_digit = claims_.key().oldest_digit();
   search.guests_expected = patience_.expects_guests();
   search.content = content_;
@@ -336,10 +283,6 @@ Search Averager::search_for(RoundTime time) {
   search.patience = patience_left(time.round);
   search.longest = patience_.for_latecomers();
   search.grace = grace_in(time.round);
-  // Another group may be later than the grace, but not yet late enough to report it (LateRounds).
-  if (keeps_groups_ && time.round > 0)
-    search.grace =
-        std::max(search.grace, patience_.until_lateness_is_heard(network_.usual_round_trip()));
   search.courtesy = patience_.courtesy(network_.usual_round_trip());
   search.round_trip = network_.usual_round_trip();
   search.apart = those_apart();
@@ -401,14 +344,11 @@ void Averager::wait_for_guests(RoundTime time) {
 // (grid_key.hpp).
 void Averager::move_on(RoundTime time, const std::optional<Group>& group) {
   note_group(time, group);
-  matchmaking_.kept().keep(keeps_group() ? group : std::nullopt);
   last_round_began_ = network_.loop().now();
   refuge_ = group ? refuge_after(*group) : std::nullopt;
   presence_.reset();
   key_ = group ? key_.advanced(group->digits[group->self])
                : key_.stayed_alone(network_.loop().random());
-  if (const std::uint32_t digits = choice_.fewer_digits(choice_.shape()))
-    key_ = key_.folded(digits);
   if (time.round + 1 < choice_.rounds()) {
     stand(RoundTime{time.step, time.round + 1}, key_);
   } else {
@@ -449,14 +389,11 @@ void Averager::note_group(RoundTime time, const std::optional<Group>& group) {
   if (group) encounters_.met(network_.loop().now(), *group);
   if (time.round > 0) return;
   if (group) {
-    // A grid that waits for busy peers would measure its own waiting.
-    const bool has_waited = keeps_groups_ && !keeps_group();
-    patience_.saw_first_round(has_waited ? Duration{0} : group->spread,
-                              network_.usual_round_trip());
+    patience_.saw_first_round(group->spread, network_.usual_round_trip());
   } else {
     patience_.saw_nobody(network_.usual_round_trip());
   }
-  if (!keeps_group()) surveyor_.first_round(time.step, group ? &*group : nullptr);
+  surveyor_.first_round(time.step, group ? &*group : nullptr);
 }
 
 void Averager::note_lost(const PeerId& peer, LinkEnd end) {
@@ -483,6 +420,7 @@ bool Averager::leave_out(std::uint64_t step) {
 std::string Averager::explain() const {
   if (!under_way_) return "training locally until the next averaging step";
   if (!anybody_there()) return "no other peer is connected";
+  if (fleet_) return fleet_->explain();
   const Time now = network_.loop().now();
   if (presence_ || accepts() || now >= host_until_) return matchmaking_.explain();
   return fmt::format(

@@ -1,7 +1,7 @@
 // Averager: this peer's averaging steps. A step is d rounds; a round is: stand under the grid key,
 // find a group, take the digit for the next key, average (the paper's algorithm 1). The grid is
 // chosen for each step (grid_choice.hpp). One thread: the loop's. One step at a time, except that
-// in a kept group the next one may begin during the all-reduce (step_gate.hpp).
+// in auto mode (fleet/) several may overlap.
 //
 // The next key is known as soon as a group stands, so a peer stands under it while it still
 // averages: when the next round begins, everybody knows whom to expect.
@@ -26,9 +26,10 @@
 #include "average/patience.hpp"
 #include "average/presence.hpp"
 #include "average/reviewer.hpp"
-#include "average/step_gate.hpp"
+#include "average/step_order.hpp"
 #include "average/surveyor.hpp"
 #include "directory/directory.hpp"
+#include "fleet/fleet_member.hpp"
 #include "loop/event.hpp"
 #include "loop/task.hpp"
 #include "match/grid_key.hpp"
@@ -60,10 +61,8 @@ struct AveragerOptions {
   Codec change_codec = Codec::fp32;  // and in one that averages changes
   // WeightedVector::tensor_starts of the changes, by fragment.
   std::vector<std::vector<std::size_t>> change_tensor_starts = {};
-  // A run of one group renews it without matchmaking while nobody comes or goes, and keeps the
-  // order of its members. On a grid, groups wait for peers that are still in an earlier round.
-  // All peers of the run must agree on this.
-  bool keeps_groups = false;
+  // The plan of an auto run, whose peers form one fleet instead of a grid.
+  std::optional<RunPlan> fleet = {};
 };
 
 class Averager {
@@ -75,40 +74,39 @@ class Averager {
   void take_place(std::optional<std::uint64_t> place);
   // A newcomer that is not ready yet lets nobody wait for it. False if it has claimed no place.
   bool give_up_place();
-  bool is_without_place() const { return choice_.is_newcomer() && !choice_.claimed(); }
+  bool is_without_place() const {
+    return fleet_ ? !fleet_->is_enrolled() : choice_.is_newcomer() && !choice_.claimed();
+  }
   // Until the place is held. False if the deadline came first; the claim goes on.
   Task<bool> placed(Time deadline);
   // Whether it is held at this moment: nobody contests it any more.
-  bool is_placed() const { return claims_.is_settled(); }
+  bool is_placed() const { return fleet_ ? fleet_->is_settled() : claims_.is_settled(); }
 
-  // These require that no step is under way, and that groups wait for busy peers.
-  // Nobody is to wait for this peer any more.
-  void stand_aside();
-  // The others are to wait for it before their next step. Call it again if they go on all the same.
-  // `settled`: a step that they have made.
-  void ask_to_be_awaited(std::uint64_t settled = 0);
-  bool has_asked() const { return asked_for_ > 0; }
-  // Whether they wait, or have had the time to hear of it and have begun no step since.
-  bool was_heard() const;
-  // The last step that they make without it, as far as is known.
-  std::uint64_t steps_before_awaited() const;
+  bool has_fleet() const { return fleet_.has_value(); }
+  // These require auto mode.
+  FleetMember& fleet() { return *fleet_; }
+  // This peer has got the state of that step without its round.
+  void resume_after(std::uint64_t step);
 
-  // Until step() may be called.
-  Task<> await_turn() { return gate_.until_open(); }
+  // Later steps end only after this has gone.
+  StepOrder::Entry enter(std::uint64_t step) { return {order_, step}; }
   // Whether the next step could run beside another one, as far as is known.
-  bool can_overlap() {
-    return keeps_group() && choice_.rounds() == 1 && matchmaking_.kept().is_intact();
+  bool can_overlap() const { return fleet_ && fleet_->size() > 1; }
+  // The newest step, unless this peer has earlier ones of its fleet to apply first.
+  std::uint64_t step_to_join() const {
+    return fleet_ ? fleet_->step_to_join(clock_, newest_step()) : newest_step();
   }
+  Task<> await_step_to_join(std::uint64_t other_than, Time deadline);
   // That it will be if it begins now.
   std::uint64_t coming_step(std::uint64_t at_least) const {
-    return std::max({clock_ + 1, matchmaking_.newest_step_seen(), at_least});
+    return std::max({clock_ + 1, step_to_join(), at_least});
   }
   // Runs the next averaging step. Requires: values finite, weight finite and not negative.
   // The reviewer, if any, outlives the task.
   Task<StepOutcome> step(StepRequest request, Reviewer* reviewer = nullptr);
-  // Averages a state, second moments or the packed work of sides that were apart, in the group of
+  // Averages a state or the packed work of sides that were apart, in the group of
   // the last round, whose members all ask for that after the step.
-  enum class Extra : std::uint8_t { state, moments, merge };
+  enum class Extra : std::uint8_t { state, merge };
   Task<RoundReport> average_state_in(Group group, WeightedVector& state, Extra what = Extra::state);
 
   // Steps begun so far by this peer, or learnt on joining: the run's clock.
@@ -120,7 +118,6 @@ class Averager {
   // Lets everybody hear of the step before this peer begins it.
   void call_to(std::uint64_t step) { matchmaking_.step_begins(step); }
   void expect_end_at(std::uint64_t step) { matchmaking_.expect_end_at(step); }
-  Task<> await_member_in(std::uint64_t step) { return matchmaking_.await_member_in(step); }
   // Where a newcomer begins: the one that others may have just begun it can still join.
   std::uint64_t steps_over() const {
     const std::uint64_t newest = newest_step();
@@ -153,7 +150,10 @@ class Averager {
   // The grid of the step under way, or else of the coming one: who only watches begins none, and
   // hears where the others are.
   Grid grid() const {
-    return under_way_ ? choice_.grid() : choice_.grid_for(surveyor_.outlook(coming_step(0)));
+    const Grid chosen = under_way_ && !fleet_ ? choice_.grid()
+                                              : choice_.grid_for(surveyor_.outlook(coming_step(0)));
+    return fleet_ ? fleet_grid(fleet_->size() > 1 && under_way_ ? fleet_->size() : chosen.places())
+                  : chosen;
   }
   // The grid that all peers agree on, also while they are few enough to form one group instead.
   const Grid& agreed_grid() const {
@@ -167,15 +167,12 @@ class Averager {
   // Downloads share the members' links, so the coming rounds wait longer for them.
   void note_downloads(std::size_t peers) {
     if (peers > 0) all_reduce_.expect_queue();
-    matchmaking_.kept().ignore(peers);
   }
   // What others sent before this peer was ready for it, and is still kept.
   std::size_t early_frames() const { return all_reduce_.early_frames(); }
   std::size_t rounds_kept() const { return all_reduce_.rounds_kept(); }
   std::size_t most_buffered() const { return all_reduce_.most_buffered(); }
   void use_window(std::size_t chunks) { all_reduce_.use_window(chunks); }
-  // Sets AveragerOptions::keeps_groups. Requires: no step has begun.
-  void keep_groups() { keeps_groups_ = true; }
   std::size_t early_questions() const { return matchmaking_.early_questions(); }
   std::string explain() const;
   // Empty while a newcomer looks for one.
@@ -188,17 +185,13 @@ class Averager {
     std::map<std::uint32_t, Debt> debts;  // by fragment
     // By fragment, or none.
     std::vector<std::vector<std::size_t>> tensor_starts = {};
-    std::map<std::uint32_t, std::vector<std::vector<float>>> owner_residuals = {};  // by fragment
   };
 
   void begin_step(const StepRequest& request);
   Travel& travel_of(Averaged what);
   WeightedVector prepare(StepRequest& request, Travel& travel);
-  WeightedVector packed_vector(const StepRequest& request, Travel& travel);
   void take_standpoint(std::uint32_t rounds);
   void end_step();
-  void enter();
-  void leave();
   Task<> conclude_step(bool is_unhurried);
   void move_to_coming_shape();
   void claim_on_coming_shape();
@@ -208,9 +201,10 @@ class Averager {
   Task<RoundReport> round(RoundTime time, WeightedVector& vector);
   Task<RoundReport> reduce(std::optional<Group> group, WeightedVector& vector);
   Task<std::optional<Group>> find_group(RoundTime time);
-  bool keeps_group() const { return keeps_groups_ && choice_.is_one_group(); }
-  Task<std::optional<Group>> renew_group(RoundTime time);
-  void review_group(const RoundReport& report);
+  Task<RoundReport> fleet_round(RoundTime time, WeightedVector& vector,
+                                const Submission* submission);
+  Task<RoundReport> carry_out(FleetMember::Start start, WeightedVector& vector, Reviewer* reviewer);
+  static Grid fleet_grid(std::size_t peers);
   Task<> guide(RoundTime time);
   void suggest_those_present();
   void wait_for_guests(RoundTime time);
@@ -236,7 +230,6 @@ class Averager {
 
   Network& network_;
   Directory& directory_;
-  bool keeps_groups_;
   Surveyor surveyor_;
   GridChoice choice_;
   GridKey key_;
@@ -244,6 +237,7 @@ class Averager {
   std::optional<GridKey> refuge_;  // see ClaimBoard::Stay
   Matchmaking matchmaking_;
   AllReduce all_reduce_;
+  std::optional<FleetMember> fleet_;
   Travel states_;
   Travel changes_;
   std::size_t vector_bytes_ = 0;  // on the wire, of the step under way
@@ -252,14 +246,12 @@ class Averager {
   RoundObserver* observer_ = nullptr;
   Reviewer* reviewer_ = nullptr;  // of the latest step
   std::uint64_t clock_ = 0;
-  std::uint64_t asked_for_ = 0;  // the step in which it has asked to be awaited
-  Time asked_at_{};
   Time step_began_{};
   Time last_round_began_{};  // its group stood, or was given up
   Duration waited_{0};       // for the groups of this step
   Time host_until_{};        // waits so long for somebody who accepts connections
   bool under_way_ = false;   // the latest step
-  StepGate gate_{network_.loop()};
+  StepOrder order_{network_.loop()};
   Encounters encounters_;
   bool apart_in_vain_ = false;          // in the last round (Search::apart), it found no group
   std::unique_ptr<Presence> presence_;  // while this peer looks for its group

@@ -16,6 +16,7 @@ constexpr Duration until_the_run_begins = std::chrono::hours(24);
 }  // namespace
 
 void Averager::take_place(std::optional<std::uint64_t> place) {
+  if (fleet_) return fleet_->enrol();
   choice_.name_place(place);
   choice_.claim_on(coming_shape());
   claim(place);
@@ -34,6 +35,10 @@ void Averager::claim(std::optional<std::uint64_t> place) {
 }
 
 bool Averager::give_up_place() {
+  if (fleet_ && !under_way_ && fleet_->is_enrolled()) {
+    fleet_->withdraw();
+    return true;
+  }
   if (!choice_.is_newcomer() || under_way_ || !choice_.claimed()) return false;
   choice_.claim_on(nullptr);
   claims_.give_up_claim();
@@ -42,6 +47,7 @@ bool Averager::give_up_place() {
 
 Task<bool> Averager::placed(Time deadline) {
   co_await surveyor_.informed().wait_until(deadline);
+  if (fleet_) co_return is_placed();
   const bool settled = co_await claims_.settled().wait_until(deadline);
   co_return settled;
 }
@@ -58,13 +64,11 @@ void Averager::take_standpoint(std::uint32_t rounds) {
   if (claimed && !lost && claims_.stands_for(time)) return;
   claims_.release();
   if (!claimed) refuge_.reset();
-  if (!claimed) matchmaking_.kept().dissolve();
   stand(time, claimed ? claims_.key() : first_key());
 }
 
 // The peer stays under the key that it came to, but goes on where it could find no group.
 void Averager::stand(RoundTime time, const GridKey& key) {
-  if (matchmaking_.kept().is_intact()) return;  // see renew_group()
   ClaimBoard::Stay stay{everybody, patience_for_hosts(time), refuge_};
   if (time.round == 0 && time.step > clock_) stay.room = room();
   claims_.keep(time, key_grid(), key, std::move(stay));
@@ -101,12 +105,12 @@ void Averager::move_to_coming_shape() {
 void Averager::claim_on_coming_shape() {
   choice_.claim_on(coming_shape());
   if (choice_.keeps_key()) return stand(RoundTime{clock_ + 1, 0}, key_);
-  matchmaking_.kept().dissolve();
   refuge_.reset();  // it is a key of the grid before
   claim(choice_.place_on(choice_.claimed(), network_.id()));
 }
 
 std::string Averager::place() const {
+  if (fleet_) return "(*)";
   if (choice_.is_newcomer() && !is_placed()) return "";
   // In its last round a step still has its own grid, and the claim may be on the next one.
   const bool claims_the_next = under_way_ && choice_.claimed();

@@ -23,8 +23,8 @@ constexpr std::uint64_t most_periods_in_int4 = 16;
 // A side that has done nothing still has a weight, in case all are like that.
 constexpr double least_work = 1e-6;
 constexpr std::size_t most_given_up = 256;
-// After the last common one: two are under way, and the group of a third may have been agreed.
-constexpr std::uint64_t steps_in_doubt = 3;
+// After the last common one: three are under way, and a fourth may have been called.
+constexpr std::uint64_t steps_in_doubt = 4;
 
 bool has_anchor(const Provenance& member, std::uint64_t fingerprint) {
   return member.has_state && member.tempo &&
@@ -216,19 +216,23 @@ void CommonAnchors::forget(const PeerId& peer) {
   }
 }
 
-// Where there are too many, those go first whose holders have closed their links.
+// Where there are too many, those go first whose holders have closed their links, and then the
+// oldest of those with the fewest holders.
 void CommonAnchors::drop_unneeded() {
   const auto may_return = [this](const PeerId& peer) {
     return holders_[peer].is_linked || holders_[peer].is_cut_off;
   };
+  const auto holders_of = [](const Kept& one) { return one.holders.size(); };
   const auto is_awaited = [&](const Kept& one) {
     return std::ranges::any_of(one.holders, may_return);
   };
   for (Part& part : parts_) {
     std::erase_if(part.kept, [](const Kept& one) { return one.holders.empty(); });
     if (part.kept.size() <= AnchorNews::most_kept) continue;
-    const auto needless = std::ranges::find_if_not(part.kept, is_awaited);
-    const auto dropped = needless == part.kept.end() ? part.kept.begin() : needless;
+    auto dropped = std::ranges::find_if_not(part.kept, is_awaited);
+    if (dropped == part.kept.end()) {
+      dropped = std::ranges::min_element(part.kept.begin(), part.kept.end() - 1, {}, holders_of);
+    }
     give_up(*dropped);
     part.kept.erase(dropped);
   }

@@ -11,15 +11,6 @@ ShapeBook::Known single_group_of(std::uint32_t places) {
   return std::make_shared<const Shape>(Shape{0, Grid::create(places, 1).value(), {}});
 }
 
-// Writes the number in base `digits`, and reads it as a place of the grid.
-std::uint64_t place_with_digits(std::uint64_t number, std::uint32_t digits, const Grid& grid) {
-  std::uint64_t place = 0;
-  for (std::uint64_t unit = 1; unit < grid.places(); unit *= grid.side(), number /= digits) {
-    place += number % digits * unit;
-  }
-  return place;
-}
-
 }  // namespace
 
 GridChoice::GridChoice(const Known& first, std::uint32_t largest_group)
@@ -33,22 +24,7 @@ bool GridChoice::fits_one_group(std::size_t peers) const {
   return peers >= 2 && peers <= one_group_->grid.side();
 }
 
-// A group must have room for two members of each group before it.
-std::uint32_t GridChoice::fewer_digits(const Known& shape) const {
-  const Grid& grid = shape->grid;
-  if (!closes_holes_ || grid.dimensions() == 1 || shape->roster.size() == grid.places()) return 0;
-  const auto smaller = Grid::create(grid.side() - 1, grid.dimensions());
-  const bool has_room = smaller && 2 * smaller->side() <= one_group_->grid.side() &&
-                        2 * smaller->places() + 1 >= grid.places();
-  return has_room ? smaller->side() : 0;
-}
-
-// Until a run that has outgrown one group has its grid, a second group would drift apart.
-std::uint32_t GridChoice::group_size() const {
-  if (closes_holes_ && is_automatic_ && shape_ == one_group_)
-    return most_in_group(shape_->grid.side());
-  return std::max(shape_->grid.side(), 2 * fewer_digits(shape_));
-}
+std::uint32_t GridChoice::group_size() const { return shape_->grid.side(); }
 
 GridChoice::Known GridChoice::shape_for(const Outlook& outlook) const {
   const bool is_one_group = outlook.agreed->grid.dimensions() == 1 || fits_one_group(outlook.peers);
@@ -64,9 +40,7 @@ Grid GridChoice::grid_for(const Outlook& outlook) const {
 
 std::optional<std::uint64_t> GridChoice::place_on(const Known& shape, const PeerId& self) const {
   if (shape == one_group_ && (!newcomer_ || named_place_)) return 0;
-  const auto place = newcomer_ && shape->roster.empty() ? named_place_ : shape->place_of(self);
-  const std::uint32_t digits = fewer_digits(shape);
-  return place && digits > 0 ? place_with_digits(*place, digits, shape->grid) : place;
+  return newcomer_ && shape->roster.empty() ? named_place_ : shape->place_of(self);
 }
 
 std::optional<bool> GridChoice::step_begins(const Outlook& outlook, std::uint32_t rounds) {
@@ -76,7 +50,7 @@ std::optional<bool> GridChoice::step_begins(const Outlook& outlook, std::uint32_
   newcomer_ = false;
   claimed_ = nullptr;
   saw_hole_ = false;
-  if (regular_members() < grid().side() || fewer_digits(shape_) > 0) return true;
+  if (regular_members() < grid().side()) return true;
   if (was_resized || shape_ != before) return has_holes();
   return std::nullopt;
 }

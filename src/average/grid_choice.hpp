@@ -33,12 +33,6 @@ class GridChoice {
 
   GridChoice(const Known& first, std::uint32_t largest_group);
 
-  // An automatic grid with holes then uses one digit fewer, and has larger groups. Each group sends
-  // a member to every next one, so a step still gives all peers the same mean.
-  void close_holes() { closes_holes_ = is_automatic_; }
-  // The digits that such a grid uses; 0 for any other.
-  std::uint32_t fewer_digits(const Known& shape) const;
-
   // Gives the keys and the group size. Equal choices are equal pointers.
   Known shape_for(const Outlook& outlook) const;
   // What reports show: the single group of an automatic grid is as large as the run.
@@ -88,7 +82,6 @@ class GridChoice {
 
   Known one_group_;
   bool is_automatic_;
-  bool closes_holes_ = false;
   bool newcomer_ = true;
   std::optional<std::uint64_t> named_place_;
   Known claimed_;

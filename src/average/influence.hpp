@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <span>
 
-#include "base/provenance.hpp"
+#include "base/ruling.hpp"
 
 namespace moshpit {
 
@@ -17,11 +17,10 @@ struct Influence {
   bool has_odd_setup = false;  // most members have the same optimizer settings, and it has others
 };
 
-// Nothing is bounded, with a limit of 0, outside auto mode and after a grid's first round.
+// Nothing is bounded, with a limit of 0, outside auto mode.
 Influence influence_of(std::span<const Provenance> members, std::size_t member);
 
 // Provenance::strikes rises with each update beyond the limit, and falls with each other one.
-enum class Conduct : std::uint8_t { unknown, normal, beyond_limit, outlier };
 
 std::uint32_t strikes_after(std::uint32_t strikes, Conduct conduct);
 // Its updates have been too large for some time, and the user should know.

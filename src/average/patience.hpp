@@ -144,9 +144,6 @@ class Patience {
     return holes_expected_ == 0 ? arrival(round_trip) : Duration{0};
   }
 
-  // A waiting group reports that after one arrival, and the report needs another one to spread.
-  static Duration until_lateness_is_heard(Duration round_trip) { return 2 * arrival(round_trip); }
-
  private:
   void remember(Duration spread, Duration round_trip) {
     recent_ = spread;

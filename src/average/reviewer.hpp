@@ -2,10 +2,8 @@
 // step, from notes that the members of the group exchange when it forms. One thread: the loop's.
 #pragma once
 
-#include <optional>
-
 #include "base/bytes.hpp"
-#include "moshpit/codec.hpp"
+#include "base/ruling.hpp"
 #include "moshpit/grid.hpp"
 #include "moshpit/report.hpp"
 #include "reduce/weighted_vector.hpp"
@@ -20,10 +18,11 @@ class Reviewer {
   virtual Bytes note() const = 0;
   // Called before the all-reduce, and may change the vector. `group` is null if nobody came.
   virtual void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) = 0;
-  // The codec of this group's packed means, in place of the run's. The run's last change has none.
-  virtual std::optional<Codec> codec() const { return std::nullopt; }
-  // Of this group's members.
-  virtual Sites sites() const { return {}; }
+  // In its place in auto mode, where the leader reads the notes. False, and to no effect, if this
+  // peer only listens and its replica is not the group's.
+  virtual bool ruled(const Group& group, Ruling ruling, WeightedVector& vector) = 0;
+  // Beside the packed mean. The values are empty if they were not averaged. See Review::sending.
+  virtual void exchanged(Values moments, Values buffers, Duration sending) = 0;
   // Whether this group will also average a state, before any other step.
   virtual bool needs_group_again() const = 0;
   // After the last round of a packed vector. Chunks that no round has averaged are empty.

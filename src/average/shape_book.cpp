@@ -94,8 +94,7 @@ std::optional<Shape> ShapeBook::proposal(std::vector<MemberNumber> present,
   const std::uint64_t first_step = newest_step + notice;
   const Grid wanted = Grid::fitting(present.size(), largest_group_);
   const Known coming = at(first_step);
-  const bool was_full = notices_holes_ && coming->roster.size() == wanted.places();
-  const bool full = (was_full || present.size() == wanted.places()) && present != coming->roster;
+  const bool full = present.size() == wanted.places() && present != coming->roster;
   if (coming->grid == wanted && !full) return std::nullopt;
   return Shape{first_step, wanted, std::move(present)};
 }

@@ -30,9 +30,6 @@ class ShapeBook {
 
   bool follows() const { return largest_group_ > 0; }
 
-  // Also proposes a shape when a full grid has lost peers, for GridChoice::close_holes().
-  void notice_holes() { notices_holes_ = true; }
-
   using Known = std::shared_ptr<const Shape>;
   Known at(std::uint64_t step) const;
   // All that may still come into force, and what is: for newcomers.
@@ -71,7 +68,6 @@ class ShapeBook {
   void forget_before(std::uint64_t step);
 
   std::uint32_t largest_group_;
-  bool notices_holes_ = false;
   std::vector<Entry> known_;  // in the order of their first steps, one each; never empty
 };
 

@@ -19,13 +19,11 @@ std::uint32_t hash_of_site(const std::string& name) {
 
 }  // namespace
 
-SiteFinder::SiteFinder(Network& network, const std::string& name, std::uint64_t parameters,
-                       std::function<bool()> has_use)
+SiteFinder::SiteFinder(Network& network, const std::string& name, std::uint64_t parameters)
     : network_(network),
       name_(hash_of_site(name)),
       largest_probe_(Proximity::largest_probe(
           static_cast<double>(parameters) / 8 * network.bulk_weight(), network.line_limit())),
-      has_use_(std::move(has_use)),
       proximity_(name_, largest_probe_),
       tasks_(network.loop()) {
   network_.serve(Protocol::proximity, *this);
@@ -48,7 +46,7 @@ Task<Bytes> SiteFinder::answer(Contact /*from*/, Bytes question) {
 // Two peers exchange the same bytes whatever their sites are.
 std::vector<PeerId> SiteFinder::linked_trainers() const {
   std::vector<PeerId> linked;
-  if (network_.is_observer(network_.id()) || !has_use_()) return linked;
+  if (network_.is_observer(network_.id())) return linked;
   for (const Contact& peer : network_.connected_peers()) {
     if (!network_.is_observer(peer.id)) linked.push_back(peer.id);
   }

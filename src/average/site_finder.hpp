@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -16,9 +15,8 @@ namespace moshpit {
 
 class SiteFinder final : public Service {
  public:
-  // `name`: PeerOptions::site. It probes only while `has_use` says so.
-  SiteFinder(Network& network, const std::string& name, std::uint64_t parameters,
-             std::function<bool()> has_use);
+  // `name`: PeerOptions::site.
+  SiteFinder(Network& network, const std::string& name, std::uint64_t parameters);
   SiteFinder(const SiteFinder&) = delete;
   SiteFinder& operator=(const SiteFinder&) = delete;
   ~SiteFinder() override;
@@ -38,7 +36,6 @@ class SiteFinder final : public Service {
   Network& network_;
   std::uint32_t name_;
   std::size_t largest_probe_;
-  std::function<bool()> has_use_;
   Proximity proximity_;
   TaskGroup tasks_;
 };

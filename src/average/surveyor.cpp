@@ -13,7 +13,7 @@ namespace {
 // before others, and nothing stood on a roll before.
 constexpr std::uint64_t first_look = 2;
 
-// A kept group makes many steps a second, and does not depend on the agreed grid.
+// A fleet makes many steps a second, and does not depend on the agreed grid.
 constexpr Duration between_counts = std::chrono::seconds(1);
 
 // Of those who tell of a shape, so many are asked for it, one after the other.

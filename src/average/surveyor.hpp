@@ -42,7 +42,6 @@ class Surveyor final : public Service {
   // `lost` is called from the loop when a link to somebody ended who may have died or left.
   void when_lost(std::function<void(const PeerId&, LinkEnd)> lost) { lost_ = std::move(lost); }
 
-  void notice_holes() { book_.notice_holes(); }
   ShapeBook::Known at(std::uint64_t step) const { return book_.at(step); }
   Outlook outlook(std::uint64_t step) const { return {book_.at(step), census_.peers()}; }
   // Set once outlook() knows whether the live peers fit into one group.

@@ -147,7 +147,6 @@ void compare_states(std::span<const Provenance> members, const VerdictRules& rul
     if (!has_sound_state(member, one, rules.what)) continue;
     const double apart =
         member.sketch && best->sketch ? distance_between(*member.sketch, *best->sketch) : 0;
-    if (movement > 0) verdict.drift = std::max(verdict.drift, apart / movement);
     const bool agrees = apart <= tolerance;
     one.is_in_line = agrees && one.missed == 0;
     one.gives_state = one.is_in_line || member.work >= best->work;

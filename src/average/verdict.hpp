@@ -14,36 +14,10 @@
 #include <vector>
 
 #include "average/influence.hpp"
-#include "base/provenance.hpp"
+#include "base/ruling.hpp"
 #include "moshpit/run_plan.hpp"
 
 namespace moshpit {
-
-struct Excess {
-  std::size_t gauge = 0;
-  double times = 0;  // the reference
-};
-
-struct MemberVerdict {
-  std::optional<Excess> outlier;
-  double missed = 0;         // whole averaging steps that its state is behind the best one
-  bool is_in_line = false;   // its state is as good as the best one, and agrees with it
-  bool gives_state = false;  // its replica goes into an average of replicas
-  double factor = 0;         // of its weight
-  // Only in auto mode. The factor includes both shares.
-  Conduct conduct = Conduct::unknown;
-  double update_ratio = 0;  // its update over the group's usual one
-  double norm_limit = 0;    // of its update, at its whole weight; 0: none
-  double batch_share = 1;
-  double update_share = 1;
-};
-
-struct GroupVerdict {
-  std::vector<MemberVerdict> members;
-  double best_work = 0;
-  double step_work = 0;
-  double drift = 0;  // the largest distance from the best replica, in recent steps
-};
 
 struct VerdictRules {
   Averaged what = Averaged::state;

@@ -4,6 +4,7 @@
 // without fragments has one, which is everything.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "moshpit/run_plan.hpp"
@@ -36,9 +37,10 @@ inline bool is_streamed(const RunPlan& plan) {
   return plan.fragments > 1 || plan.mode == TrainingMode::automatic;
 }
 
-// In auto mode, one fragment is sent while the last results of the previous one travel.
+// In auto mode, one fragment is sent while the results and the seals of those before it are.
+inline constexpr std::uint32_t most_steps_at_once = 3;
 inline std::uint32_t steps_at_once(const RunPlan& plan) {
-  return plan.mode == TrainingMode::automatic && plan.fragments > 1 ? 2 : 1;
+  return plan.mode == TrainingMode::automatic ? std::min(plan.fragments, most_steps_at_once) : 1;
 }
 
 // One of plan.fragments nearly equal ranges of so many values.

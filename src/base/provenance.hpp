@@ -95,7 +95,7 @@ struct Provenance {
 
   // Only in auto mode.
   AnchorNews anchors{};
-  Neighbors neighbors{};      // the peers that it has found in its own site
+  double missed_samples = 0;  // of earlier turns in which its work did not count
   std::uint32_t strikes = 0;  // of its recent updates (average/influence.hpp)
   std::uint16_t setup = 0;    // a hash of its optimizer's first settings; 0: unknown
 };
@@ -138,11 +138,13 @@ struct Review {
   bool can_overlap = false;    // the next steps may each begin before the previous one has ended
 
   // Only in auto mode (docs/internals/auto.md, rejoining.md).
-  Packed mean;              // instead of StepOutcome::values; chunks without a mean are empty
-  Values moments;           // the group's mean, if they were averaged
-  bool is_outside = false;  // this peer takes no part in the rounds
-  bool is_too_old = false;  // its sponsor has not used its work
-  double own_samples = 0;   // so many of this peer's have reached the fragment's anchor
+  Packed mean;                // instead of StepOutcome::values; chunks without a mean are empty
+  Values moments;             // the group's mean, if they were averaged
+  Duration sending{0};        // for which the step has filled this peer's uplink; 0: unknown
+  bool has_listened = false;  // its note was too late, so it has only got the mean
+  bool is_outside = false;    // this peer takes no part in the rounds
+  bool is_too_old = false;    // its sponsor has not used its work
+  double own_samples = 0;     // so many of this peer's have reached the fragment's anchor
   std::optional<RunState> run_state;        // instead of rounds: what it has caught up with
   std::vector<FollowerWork> follower_work;  // for its next contributions
 };

@@ -15,7 +15,7 @@ Assembled assemble(const Search& search, const RunId& run, const PeerId& leader,
   MOSHPIT_ASSERT(members.size() >= 2 && members.size() <= most_in_group(search.group_size));
   Random random(nonce);
   std::vector<std::pair<Contact, MemberTerms>> order(members.begin(), members.end());
-  if (!search.keeps_group) random.shuffle(std::span(order));
+  random.shuffle(std::span(order));
 
   Assembled assembled{search.key, nonce, {}};
   Group& group = assembled.group;

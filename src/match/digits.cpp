@@ -26,24 +26,10 @@ std::vector<std::uint32_t> digits_by_rule(const Search& search, std::uint32_t si
   return digits;
 }
 
-// The digits in turn, first to the hosts.
-std::vector<std::uint32_t> shared_digits(const Search& search,
-                                         const std::vector<Contact>& members) {
-  const std::vector<std::uint32_t> by_rule = digits_by_rule(search, search.digits);
-  std::size_t next_host = 0;
-  auto next_other = static_cast<std::size_t>(std::ranges::count_if(members, &Contact::is_host));
-  std::vector<std::uint32_t> digits;
-  for (const Contact& member : members) {
-    digits.push_back(by_rule[(member.is_host() ? next_host++ : next_other++) % by_rule.size()]);
-  }
-  return digits;
-}
-
 }  // namespace
 
 std::vector<std::uint32_t> draw_digits(const Search& search, const std::vector<Contact>& members,
                                        Random& random) {
-  if (search.digits > 0) return shared_digits(search, members);
   const auto accepts = [](const Contact& member) { return member.is_host(); };
   const auto ruled = std::ranges::count_if(members, accepts);
   const std::vector<std::uint32_t> by_rule = digits_by_rule(search, search.group_size);

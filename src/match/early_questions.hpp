@@ -41,13 +41,6 @@ class EarlyQuestions {
     return askers;
   }
 
-  // Everybody who waits for this peer, with the key that it asked about.
-  std::vector<std::pair<PeerId, DirectoryKey>> take_all() {
-    std::vector<std::pair<PeerId, DirectoryKey>> all;
-    for (const Kept& kept : std::exchange(kept_, {})) all.emplace_back(kept.asker.id, kept.key);
-    return all;
-  }
-
   std::size_t size() const { return kept_.size(); }
 
  private:

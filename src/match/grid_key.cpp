@@ -43,12 +43,6 @@ GridKey GridKey::stayed_alone(Random& random, std::uint32_t patience) const {
   return next;
 }
 
-GridKey GridKey::folded(std::uint32_t side) const {
-  GridKey key = *this;
-  for (std::uint32_t& digit : key.digits_) digit %= side;
-  return key;
-}
-
 std::string GridKey::text() const {
   std::string text = "(";
   for (const std::uint32_t digit : digits_) text += fmt::format("{},", digit);

@@ -41,9 +41,6 @@ class GridKey {
   // The key after a round in which no group was assembled.
   GridKey stayed_alone(Random& random, std::uint32_t patience = rounds_until_redraw) const;
 
-  // The key with each digit modulo `side`.
-  GridKey folded(std::uint32_t side) const;
-
   // "(2,*)": oldest digit first; the star is the axis along which this peer's group lies.
   std::string text() const;
 

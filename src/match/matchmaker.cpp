@@ -122,7 +122,6 @@ void Matchmaker::await_who_comes(Time now, const PeerId& peer, const MatchAnswer
   const Time comes = now + answer.remaining;
   candidate->late = comes > began_ + search_.longest;
   if (candidate->late) return;
-  if (search_.awaits_busy) hail_again_ = std::min(hail_again_, now + answer.remaining / 4);
   lead_until_ = std::max(lead_until_, comes + leader_margin);
   give_up_ = std::max(give_up_, lead_until_ + overtime);
 }
@@ -184,9 +183,7 @@ void Matchmaker::redirected(Time now, const PeerId& by, const Redirection& redir
 // count on it there, and whomever it asks or follows now can still be told.
 bool Matchmaker::joins(const PeerId& leader, const Assembled& assembled) {
   if (assembled_ && assembled_->group.id == assembled.group.id) return true;  // told twice
-  const auto in_range = [&](std::uint32_t digit) {
-    return digit < (search_.digits > 0 ? search_.digits : search_.group_size);
-  };
+  const auto in_range = [&](std::uint32_t digit) { return digit < search_.group_size; };
   const std::vector<std::uint32_t>& digits = assembled.group.digits;
   const bool fits = assembled.key == search_.key && assembled.group.time == search_.time &&
                     digits.size() <= most_in_group(search_.group_size) &&
@@ -222,27 +219,9 @@ void Matchmaker::hurry(Time now) {
   give_up_ = std::min(give_up_, lead_until_ + second_patience);
 }
 
-void Matchmaker::hold(Time until) {
-  until = std::min(until, began_ + search_.longest);
-  if (until <= grace_until_) return;
-  grace_until_ = until;
-  grace_over_ = false;
-  lead_until_ = std::max(lead_until_, until + leader_margin);
-  give_up_ = std::max(give_up_, lead_until_ + overtime);
-}
-
-// A slow DHT node delays a group as a late member does.
-bool Matchmaker::misses_somebody() const {
-  if (follows()) return false;
-  return !informed_ || std::ranges::any_of(candidates_.all(), [this](const auto& entry) {
-    return is_missing(entry.second);
-  });
-}
-
 void Matchmaker::tick(Time now) {
   if (over_) return;
   grace_over_ = now >= grace_until_;
-  if (now >= hail_again_) forget_hails();
   if (tie_ && now >= tie_->until) give_up(now);
   if (should_start(now)) return start();
   if (now >= lead_until_ && !followers_.empty()) return withdraw();
@@ -256,7 +235,7 @@ void Matchmaker::tick(Time now) {
 Time Matchmaker::next_deadline() const {
   if (follows()) return std::min(tie_->until, tie_->check_at);
   if (tie_ && followers_.empty()) return give_up_;
-  const Time end = tie_ ? lead_until_ : std::min(patience_ends(), hail_again_);
+  const Time end = tie_ ? lead_until_ : patience_ends();
   return grace_over_ ? end : std::min(end, grace_until_);
 }
 
@@ -324,7 +303,6 @@ void Matchmaker::hail_the_others() {
 }
 
 void Matchmaker::forget_hails() {
-  hail_again_ = Time::max();
   for (auto& [id, candidate] : candidates_.all()) candidate.hailed = false;
 }
 

@@ -110,10 +110,6 @@ class Matchmaker {
 
   // Nobody else will come: what has come is enough from now on.
   void hurry(Time now);
-  // Unknown peers may come until then.
-  void hold(Time until);
-  // Whether this peer follows nobody, and waits for the DHT or for one that is known to come.
-  bool misses_somebody() const;
 
   void tick(Time now);
   Time next_deadline() const;
@@ -189,7 +185,6 @@ class Matchmaker {
   Time grace_until_;
   Time lead_until_;
   Time give_up_;
-  Time hail_again_ = Time::max();  // those that were busy
 
   Candidates candidates_;
   std::map<PeerId, Follower> followers_;  // nobody while this peer follows another one

@@ -16,12 +16,6 @@ using namespace std::chrono_literals;
 // A machine that trains on all its cores may not run for a while. Whoever is given up for that
 // costs everybody a group.
 constexpr Duration least_patience = 300ms;
-// A busy peer asks to be awaited for so long, and is asked again before that time is over.
-constexpr Duration round_may_last = 3s;
-// A few turns of a scheduler.
-constexpr Duration least_delay = 30ms;
-// Enough for a large fragment's state on a slow link.
-constexpr Duration longest_wait_for_busy = 60s;
 
 }  // namespace
 
@@ -70,25 +64,15 @@ void Matchmaking::begin(const Search& search, Scope& scope) {
   MOSHPIT_ASSERT(!scope_);
   scope_ = &scope;
   if (maker_ && maker_->assembled()) joined_before_ = maker_->assembled()->group.id;
-  Search own = search;
-  if (own.awaits_busy) own.longest = std::max(own.longest, longest_wait_for_busy);
-  maker_.emplace(network_.self(), run_, std::move(own), now(), network_.loop().random().fork());
+  maker_.emplace(network_.self(), run_, search, now(), network_.loop().random().fork());
   for (const auto& asker : early_.take(now(), search.key)) {
     maker_->early_candidate(asker.peer, asker.since);
-  }
-  if (search.keeps_group) follow_kept();
-  if (search.awaits_busy && !search.keeps_group) {
-    maker_->hold(late_.hold_for(search.time));
-    conversations_.spawn(report_delays());
   }
   if (is_outdated(search)) maker_->hurry(now());
 }
 
-// Groups of the next step wait for busy peers, so only a later one is a reason to hurry. A
-// kept group may begin that step before its renewal has reached this peer.
 bool Matchmaking::is_outdated(const Search& search) const {
-  const bool is_awaited = search.awaits_busy && (!search.keeps_group || kept_.has_given_terms());
-  return search.time.step + (is_awaited ? 1 : 0) < newest_step_seen();
+  return search.time.step < newest_step_seen();
 }
 
 void Matchmaking::end() {
@@ -101,14 +85,13 @@ void Matchmaking::end() {
 // Lets the machine decide and carries out what it wants. True if the search is over.
 bool Matchmaking::proceed() {
   changed_.reset();
-  if (kept_.renewed()) maker_->abandon();
   maker_->tick(now());
   carry_out_all();
   return maker_->over();
 }
 
 std::optional<Group> Matchmaking::group() const {
-  if (!maker_->assembled()) return kept_.renewed();
+  if (!maker_->assembled()) return std::nullopt;
   Group group = maker_->assembled()->group;
   const auto self = std::find_if(group.members.begin(), group.members.end(),
                                  [&](const Contact& member) { return member.id == network_.id(); });
@@ -141,115 +124,7 @@ void Matchmaking::expect_guests(Time until) {
 }
 
 std::string Matchmaking::explain() const {
-  if (kept_.is_waiting()) return "waiting for the members of the previous group";
   return maker_ ? maker_->explain(now()) : "not looking for a group";
-}
-
-// --- late rounds ---
-
-// Each report covers the time until the next one has spread, or this peer's next key has.
-// Cancelled when the search ends.
-Task<> Matchmaking::report_delays() {
-  const Duration spreading = least_delay + 2 * network_.usual_round_trip();
-  do {
-    co_await network_.loop().sleep_for(spreading);
-  } while (!maker_->misses_somebody());
-  const RoundTime time = maker_->search().time;
-  while (late_.next_wait(time) <= RoundLate::longest) {
-    if (late_.reported_until(time) <= now() + spreading) {
-      hear(network_.id(), RoundLate{time, std::max(2 * spreading, late_.next_wait(time))});
-    }
-    const Time due = late_.reported_until(time) - spreading;
-    const Time next = due > now() ? due : now() + spreading;
-    co_await network_.loop().sleep_until(next);
-  }
-}
-
-void Matchmaking::hear(const PeerId& from, const RoundLate& late) {
-  const bool is_believed = !network_.is_observer(from) && late.time.step <= newest_step_seen() + 1;
-  if (!is_believed || !late_.hear(late, now())) return;
-  for (const Contact& other : whom_to_tell(network_)) tell(other.id, late);
-  if (!searching() || !maker_->search().awaits_busy) return;
-  maker_->hold(late_.hold_for(maker_->search().time));
-  changed_.set();
-}
-
-// --- the kept group ---
-
-Task<std::optional<Group>> Matchmaking::renew_group(RoundTime time, RenewalTerms terms,
-                                                    std::function<Time()> latest_chunk,
-                                                    Duration queue) {
-  std::vector<PeerId> linked;
-  for (const Contact& peer : network_.connected_peers()) {
-    if (!network_.is_observer(peer.id)) linked.push_back(peer.id);
-  }
-  const Time began = now();
-  // Members that have renewed must not take this peer for silent (reduce/limits.cpp).
-  const Duration patience = least_patience + 2 * network_.usual_round_trip() + queue;
-  kept_.begin(time, network_.self(), std::move(terms), std::move(linked));
-  follow_kept();
-  while (kept_.is_waiting()) {
-    const Time deadline = std::max(began, latest_chunk()) + patience;
-    if (now() >= deadline) break;
-    changed_.reset();
-    co_await changed_.wait_until(deadline);
-  }
-  kept_.give_up();
-  follow_kept();
-  std::optional<Group> group = kept_.renewed();
-  if (group) group->spread = now() - began;
-  co_return group;
-}
-
-Task<> Matchmaking::await_member_in(std::uint64_t step) {
-  while (!kept_.member_has_begun(step)) {
-    changed_.reset();
-    co_await changed_.wait();  // the caller cancels it
-  }
-}
-
-// Sends its messages, and tells a search whom to expect: the DHT shows those peers too late.
-void Matchmaking::follow_kept() {
-  for (const auto& [to, note] : kept_.take_messages()) tell(to, note);
-  changed_.set();
-  if (!searching() || !maker_->search().keeps_group) return;
-  for (const PeerId& peer : kept_.expected()) {
-    if (const auto contact = network_.contact_of(peer)) maker_->candidate(*contact);
-  }
-}
-
-// Peers that were told to wait ask again, and so learn that this one does not come.
-void Matchmaking::stand_aside() {
-  for (const auto& [peer, key] : early_.take_all()) tell(peer, Withdrawal{key, 0});
-  attending_ = Attending::aside;
-  awaited_in_ = 0;
-  kept_.keep(std::nullopt);
-}
-
-void Matchmaking::knock(std::uint64_t step, bool tells_kept_group) {
-  attending_ = Attending::busy;
-  kept_.keep(std::nullopt);
-  left_out_ = step;
-  const bool is_news = std::exchange(knocked_in_, newest_step_seen()) != newest_step_seen();
-  if (!tells_kept_group || !is_news) return;
-  const Renewal renewal{Renewal::Kind::searching, {step, 0}};
-  for (const Contact& peer : network_.connected_peers()) {
-    if (!network_.is_observer(peer.id)) tell(peer.id, renewal);
-  }
-}
-
-bool Matchmaking::expects_host() const {
-  return std::ranges::any_of(kept_.expected(), [this](const PeerId& peer) {
-    const auto contact = network_.contact_of(peer);
-    return contact && contact->is_host();
-  });
-}
-
-void Matchmaking::hear(const PeerId& from, const Renewal& renewal) {
-  if (network_.is_observer(from)) return;
-  hear_clock(from, renewal.time.step);
-  kept_.hear(from, renewal);
-  follow_kept();
 }
 
 // --- what it wants to say ---
@@ -369,16 +244,11 @@ MatchAnswer Matchmaking::answer_for_another_key(const Contact& from,
                                                 const MatchQuestion& question) {
   MatchAnswer answer;
   const RoundTime latest = maker_ ? maker_->search().time : RoundTime{};
-  const bool is_left_out = left_out_ > 0 && question.time.step <= left_out_;
-  const bool past =
-      attending_ == Attending::aside || is_left_out || (maker_ && question.time <= latest);
+  const bool past = maker_ && question.time <= latest;
   answer.reply = past ? MatchReply::elsewhere : MatchReply::later;
   if (!past) early_.remember(now(), question.key, from);
   // To a later round of the same step it comes as soon as it can.
   if (question.time.step > latest.step) answer.remaining = std::max(comes_ - now(), Duration{0});
-  if (past) return answer;
-  if (attending_ == Attending::busy) answer.remaining = std::max(answer.remaining, round_may_last);
-  if (question.time.round == 0) awaited_in_ = std::max(awaited_in_, question.time.step);
   return answer;
 }
 
@@ -420,8 +290,6 @@ void Matchmaking::hear(const PeerId& from, Bytes message) {
 
 // A link is only given up while neither side waits for the other's answer.
 void Matchmaking::disconnected(const PeerId& peer, LinkEnd end) {
-  kept_.disconnected(peer);
-  if (kept_.has_group()) follow_kept();
   if (end == LinkEnd::given_up || !searching()) return;
   maker_->disconnected(now(), peer);
   changed_.set();

@@ -16,8 +16,6 @@
 #include "loop/task.hpp"
 #include "loop/task_group.hpp"
 #include "match/early_questions.hpp"
-#include "match/kept_group.hpp"
-#include "match/late_rounds.hpp"
 #include "match/matchmaker.hpp"
 #include "match/run_clock.hpp"
 #include "match/search.hpp"
@@ -37,17 +35,6 @@ class Matchmaking final : public Service {
   // Finds a group. Nothing if nobody else came in time: at most Matchmaker::overtime after the
   // patience. Destroying the task takes leave of everybody. One search at a time.
   Task<std::optional<Group>> find_group(Search search);
-
-  // Tries to renew the kept group. If that gives nothing, call find_group() for the same time.
-  // Terms queue behind the previous round's chunks, so their deadline counts from the latest one.
-  // They may wait for `queue` behind those between other peers.
-  Task<std::optional<Group>> renew_group(RoundTime time, RenewalTerms terms,
-                                         std::function<Time()> latest_chunk, Duration queue);
-  // Until another member of the kept group has begun this step, however long that takes.
-  Task<> await_member_in(std::uint64_t step);
-  KeptGroup& kept() { return kept_; }
-  // Whether a linked peer that accepts connections is known to be averaging.
-  bool expects_host() const;
 
   // The following four tell of the key of the search under way, and are ignored at other times.
   // Somebody announced itself there.
@@ -69,6 +56,8 @@ class Matchmaking final : public Service {
 
   // The run was at this step when this peer joined it. What others say is measured by it.
   void learn_clock(std::uint64_t step);
+  void hear_clock(const PeerId& from, std::uint64_t step);
+  Event& clock_moved() { return clock_moved_; }
   void expect_end_at(std::uint64_t step) { clock_.expect_end_at(step); }
   void expect_frequent_steps() { clock_.expect_frequent_steps(); }
 
@@ -78,15 +67,6 @@ class Matchmaking final : public Service {
 
   // This peer comes to whatever step the others are at by then.
   void comes_at(Time time) { comes_ = time; }
-
-  // While it is busy, this peer asks those that search for a later round to wait for it.
-  void set_busy(bool is_busy) { attending_ = is_busy ? Attending::busy : Attending::idle; }
-  // Until then, or until knock(), it tells them not to wait.
-  void stand_aside();
-  // It is busy, and will come to the first step after this one that waits for it.
-  void knock(std::uint64_t step, bool tells_kept_group);
-  // The newest step in whose first round it has asked somebody to wait.
-  std::uint64_t awaited_in() const { return awaited_in_; }
 
   // Until some peer has mentioned a step newer than this one; earlier if the deadline comes.
   Task<> await_newer_step(std::uint64_t step, Time deadline);
@@ -107,7 +87,6 @@ class Matchmaking final : public Service {
 
  private:
   class Scope;
-  enum class Attending : std::uint8_t { idle, busy, aside };
 
   void begin(const Search& search, Scope& scope);
   void end();
@@ -119,8 +98,6 @@ class Matchmaking final : public Service {
   }
 
   bool is_outdated(const Search& search) const;
-  Task<> report_delays();
-  void follow_kept();
   void carry_out_all();
   void carry_out(const MatchAction& action);
   void tell(const PeerId& to, const MatchNote& note);
@@ -135,9 +112,6 @@ class Matchmaking final : public Service {
   void hear(const PeerId& from, const Redirection& redirection);
   void hear(const PeerId& from, const Declined& declined);
   void hear(const PeerId& from, const StepBegun& begun);
-  void hear(const PeerId& from, const Renewal& renewal);
-  void hear(const PeerId& from, const RoundLate& late);
-  void hear_clock(const PeerId& from, std::uint64_t step);
   void advance_clock(std::uint64_t step);
 
   Time now() const { return network_.loop().now(); }
@@ -148,14 +122,8 @@ class Matchmaking final : public Service {
   // A leader may announce a group twice, and its round may still run during the next search.
   std::optional<RoundId> joined_before_;
   Scope* scope_ = nullptr;  // of the search under way
-  KeptGroup kept_{run_};
   EarlyQuestions early_;
-  LateRounds late_;
   Time comes_{};
-  Attending attending_ = Attending::idle;
-  std::uint64_t awaited_in_ = 0;
-  std::uint64_t left_out_ = 0;  // this peer comes to no step up to this one
-  std::uint64_t knocked_in_ = 0;
   RunClock clock_;
   std::function<void(const RoundId&, const PeerId&)> declined_;
   Event changed_;

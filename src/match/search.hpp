@@ -47,12 +47,6 @@ struct Search {
   // The live peers of the run if all of them share this key, otherwise 0. A group of so many does
   // not wait for unknown peers.
   std::size_t everybody = 0;
-  // The group is to be kept (kept_group.hpp). Its members are ordered by id instead of at random.
-  bool keeps_group = false;
-  // A peer that is still in an earlier round is awaited for as long as it keeps saying so.
-  bool awaits_busy = false;
-  // If not 0, the members get only the digits below this one, and some share a digit.
-  std::uint32_t digits = 0;
 };
 
 }  // namespace moshpit

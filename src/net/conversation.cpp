@@ -29,6 +29,8 @@ constexpr Duration refusal_linger = 1s;
 constexpr Duration farewell_linger = 60s;
 // Where nothing moves any more the other side is gone, or nobody there waits for anything.
 constexpr Duration standstill_limit = 10s;
+// A fleet uses its links in every period, so none of them is one too many.
+constexpr Duration longest_period = 600s;
 
 // Before the Hello 64 KiB are enough for anything (Link); a member may send this.
 constexpr std::size_t member_frame_limit = message_limit + envelope_size;
@@ -407,6 +409,8 @@ void Conversation::use(std::uint8_t protocol) {
 
 void Conversation::used(std::uint8_t protocol) {
   pulse_.used(loop_.now());
+  if (protocol == static_cast<std::uint8_t>(Protocol::fleet))
+    kept_until_ = loop_.now() + longest_period;
   if (used_by_rounds(protocol)) pulse_.needed(loop_.now());
 }
 

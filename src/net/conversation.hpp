@@ -99,7 +99,7 @@ class Conversation {
   // When the link was last used for more than pings; nothing while something is under way that
   // closing it would lose.
   std::optional<Time> idle_since() const {
-    return busy() ? std::nullopt : std::optional<Time>(pulse_.last_used());
+    return busy() ? std::nullopt : std::optional<Time>(std::max(pulse_.last_used(), kept_until_));
   }
 
   // From now on the other side dials this peer there, or nowhere.
@@ -196,6 +196,7 @@ class Conversation {
   std::size_t unread_answers_ = 0;
 
   Pulse pulse_;
+  Time kept_until_{};
   bool fell_silent_ = false;
   bool ended_ = false;
   std::optional<Time> said_farewell_;  // when

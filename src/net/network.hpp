@@ -54,6 +54,7 @@ enum class Protocol : std::uint8_t {
   orders = 18,
   roster = 19,
   rollback = 20,
+  fleet = 21,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or

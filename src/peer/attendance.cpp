@@ -21,15 +21,10 @@ constexpr int periods_of_a_cycle = 2;
 constexpr int sponsors_tried = 3;
 // For a late peer to hear of the run's end, and to ask for the final state.
 constexpr Duration late_peer_asks_within = std::chrono::seconds(15);
-// In units of the members' longest wait. If they have not waited after two, they will not, and a
-// peer that is level joins them anyway. It gets one more to be level again at such a moment.
+// In units of Replay::longest_wait(). If no leader has answered after two, a peer that is level
+// joins the members anyway. It gets one more to be level again at such a moment.
 constexpr int waits_until_uninvited = 2;
 constexpr int waits_if_once_level = waits_until_uninvited + 1;
-
-// On a grid, rounds do not overlap, and each takes a member about three exchanges of a follower.
-std::uint32_t exchanges_of_a_step(std::uint32_t grid_dimensions) {
-  return grid_dimensions > 1 ? 3 * grid_dimensions : 1;
-}
 
 }  // namespace
 
@@ -147,9 +142,9 @@ void Attendance::seek_donor(bool has_begun, Time now) {
   detour_.seeks_donor_until = has_begun ? now + time_to_repair : now;
 }
 
-bool Attendance::seeks_donor_again(bool has_donor, bool is_awaited, const Moment& moment) {
+bool Attendance::seeks_donor_again(bool has_donor, const Moment& moment) {
   if (has_donor) detour_.near_since += moment.now - detour_.seeks_donor_since;
-  return !has_donor && !is_awaited && !is_ending(moment) && moment.now < detour_.seeks_donor_until;
+  return !has_donor && !is_ending(moment) && moment.now < detour_.seeks_donor_until;
 }
 
 void Attendance::came_near(Duration longest_wait, Time now) {
@@ -157,7 +152,7 @@ void Attendance::came_near(Duration longest_wait, Time now) {
   detour_.longest_wait = longest_wait;
 }
 
-// The members do not begin a step without a peer that they expect, so the replay can reach them.
+// The members send a listener their later results, so the replay need not reach them.
 bool Attendance::takes_state(std::optional<std::uint64_t> step,
                              std::optional<std::uint64_t> awaited_after, Time now) {
   if (step && awaited_after && *step >= *awaited_after) return true;
@@ -184,11 +179,8 @@ void Attendance::began_to_follow(Time now) {
   follows_for_ = std::max(least_following, 2 * follows_for_);
 }
 
-bool Attendance::stops_following(Duration cycle, Duration period, std::uint32_t grid_dimensions,
-                                 Time now, bool is_worth_it) {
-  const Duration as_member = cycle * exchanges_of_a_step(grid_dimensions);
-  const bool is_fast =
-      as_member > Duration{0} && (is_worth_it || as_member < periods_of_a_cycle * period);
+bool Attendance::stops_following(Duration cycle, Duration period, Time now, bool is_worth_it) {
+  const bool is_fast = cycle > Duration{0} && (is_worth_it || cycle < periods_of_a_cycle * period);
   if (!is_fast || now < follows_since_ + follows_for_) return false;
   state_ = State::catching_up;
   return true;

@@ -1,7 +1,7 @@
 // Attendance: decides whether a peer of an auto run takes part in the rounds. Pure.
 //
-// A round is as slow as its slowest member, so a peer that would hold up the rounds stays out of
-// them, and its trouble costs only its own work (docs/internals/rejoining.md).
+// A peer that lacks the members' state, or whose link cannot carry their results, stays out of the
+// rounds, and its trouble costs only its own work (docs/internals/rejoining.md).
 //
 //   member       makes its steps in the rounds, and serves its replica to the peers outside.
 //   catching up  is outside, and fetches the members' state: it has missed steps or started late.
@@ -75,7 +75,7 @@ class Attendance {
 
   struct Arrival {
     bool is_outside = false;   // it follows, or it is to download the run's final state
-    bool has_come_in = false;  // it was outside, and the members are to wait for it again
+    bool has_come_in = false;  // it was outside
     bool goes_on = false;      // nothing has changed, so the step goes on to its rounds
   };
   // Whether a peer that starts with this replica makes a detour. If so, joined() ends it.
@@ -91,16 +91,12 @@ class Attendance {
   bool goes_on_replaying(const Moment& moment) const;
   // `has_begun`: the replay has had a donor.
   void seek_donor(bool has_begun, Time now);
-  // After each attempt. `is_awaited`: the members are waiting for this peer.
-  bool seeks_donor_again(bool has_donor, bool is_awaited, const Moment& moment);
+  // After each attempt.
+  bool seeks_donor_again(bool has_donor, const Moment& moment);
   // The members make results faster than the replay gets them.
   void fell_behind() { detour_.phase = Phase::seeking_sponsor; }
-  // From now on the members are asked to wait.
+  // From now on it listens to the members' steps.
   void came_near(Duration longest_wait, Time now);
-  // The members' period shrinks once they are without the slow link that has set it.
-  void shorten_wait(Duration longest_wait) {
-    detour_.longest_wait = std::min(detour_.longest_wait, longest_wait);
-  }
   // Whether the replay's state is to be taken now. `step`: Replay::step(). `awaited_after`: the
   // last step that the members make without this peer, once they have heard of it.
   bool takes_state(std::optional<std::uint64_t> step, std::optional<std::uint64_t> awaited_after,
@@ -113,8 +109,7 @@ class Attendance {
   void began_to_follow(Time now);
   // Whether it gives up its sponsor to catch up. `cycle` and `period`: as in Follower.
   // `is_worth_it`: its site adds more than the members would lose by a period of that cycle.
-  bool stops_following(Duration cycle, Duration period, std::uint32_t grid_dimensions, Time now,
-                       bool is_worth_it = false);
+  bool stops_following(Duration cycle, Duration period, Time now, bool is_worth_it = false);
   // Its steps do not run ahead of the members'. Without a link, the exchange is to fail instead.
   static bool skips_exchange(std::uint64_t step, bool is_linked, const Moment& moment) {
     return moment.newest_step < step && is_linked;

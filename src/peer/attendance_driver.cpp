@@ -28,6 +28,14 @@ bool is_lone_machine_worth(const StepReport& report, double period_in_steps) {
   });
 }
 
+// A member's steps overlap, so the round trip of each exchange would cost it no time.
+Duration without_round_trips(Duration cycle, const RunPlan& plan, const Network& network) {
+  Duration round_trip{0};
+  for (const Contact& peer : network.connected_peers())
+    round_trip = std::max(round_trip, network.shortest_round_trip(peer.id));
+  return std::max(cycle - plan.fragments * round_trip, cycle / 2);
+}
+
 }  // namespace
 
 AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averager& averager,
@@ -38,11 +46,9 @@ AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averag
       progress_(progress),
       layout_(plan),
       reunion_(network, averager, donor, layout_.plan()),
-      sites_(network, site, plan.changes, [this] { return averager_.grid().dimensions() == 1; }),
+      sites_(network, site, plan.changes),
       server_(
-          network, layout_,
-          [this](const PeerId& says, RoundTime time) { slow_members_.hear(says, time); },
-          [this](const PeerId& peer) { return reunion_.keeps_anchor_for(peer); },
+          network, layout_, [this](const PeerId& peer) { return reunion_.keeps_anchor_for(peer); },
           [this] { return replayer_ ? &replayer_->replay() : nullptr; }),
       attendance_(plan),
       idle_(network.loop()) {}
@@ -50,7 +56,7 @@ AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averag
 Attendance::Moment AttendanceDriver::moment() const {
   return {.now = now(),
           .newest_step = averager_.newest_step(),
-          .has_slow_link = slow_members_.sets_the_pace(),
+          .has_slow_link = averager_.fleet().sets_the_pace(),
           .has_company = averager_.anybody_there()};
 }
 
@@ -104,9 +110,8 @@ Reunion::Step AttendanceDriver::step_begins(const StepRequest& request, Admissio
   averager_.note_downloads(server_.visitors());
   Reunion::Step step = reunion_.step_begins(request);
   if (request.submission->change.empty()) return step;
-  const std::vector<PeerId> neighbors = sites_.proximity().neighbors();
-  admission.introduce(step.news, short_names_of(neighbors), server_.period_asked_for(),
-                      progress_.optimizer_settings());
+  averager_.fleet().set_neighbors(short_names_of(sites_.proximity().neighbors()));
+  admission.introduce(step.news, server_.period_asked_for(), progress_.optimizer_settings());
   return step;
 }
 
@@ -117,11 +122,9 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
     attendance_.closing_step_ended(now());
     return stop_serving();
   }
-  for (const RoundReport& round : report.rounds) {
-    tell_late_members(round, admission.is_narrowest(), review.provenance.tempo->costs);
-  }
   const double period = steps_for_links(review.provenance.tempo->costs);
-  if (is_site_worth(period) || is_lone_machine_worth(report, period)) slow_members_ = {};
+  if (is_site_worth(period) || is_lone_machine_worth(report, period) || server_.fetching() > 0)
+    averager_.fleet().excuse_link();
   const Attendance::Duties duties =
       attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
   if (duties.shares_result && !admission.was_repaired()) {
@@ -135,14 +138,6 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
   review.follower_work = server_.step_ended(report, review.provenance);
 }
 
-void AttendanceDriver::tell_late_members(const RoundReport& round, bool is_narrowest,
-                                         const Costs& costs) {
-  const ReplicaQuestion late{ReplicaQuestion::Kind::late, round.time.round, round.time.step};
-  for (const PeerId& member : slow_members_.round_ended(round, is_narrowest, costs)) {
-    network_.tell(member, Protocol::replica, encode(late), Priority::control);
-  }
-}
-
 // --- a detour ---
 
 Task<Review> AttendanceDriver::join(RunState own) {
@@ -151,7 +146,7 @@ Task<Review> AttendanceDriver::join(RunState own) {
   const Attendance::Arrival arrival = attendance_.joined(state.has_value(), moment());
   Review review = conclude(arrival, std::move(state));
   // A plain download follows, which nobody is to wait for.
-  if (!review.run_state && averager_.has_asked()) averager_.stand_aside();
+  if (!review.run_state && averager_.fleet().listens()) averager_.fleet().withdraw();
   co_return review;
 }
 
@@ -181,7 +176,7 @@ Task<std::optional<RunState>> AttendanceDriver::return_to_run() {
 }
 
 Review AttendanceDriver::conclude(Attendance::Arrival arrival, std::optional<RunState> state) {
-  if (arrival.has_come_in) averager_.ask_to_be_awaited();
+  if (state && !arrival.is_outside) averager_.resume_after(state->step);
   if (!arrival.is_outside) progress_.turn_to(Activity::training);
   if (state) stop_serving();
   Review review;
@@ -202,9 +197,8 @@ void AttendanceDriver::stop_serving() {
 
 void AttendanceDriver::stand_aside() {
   attendance_.stand_aside();
-  slow_members_ = {};
   stop_serving();
-  averager_.stand_aside();
+  averager_.fleet().withdraw();
   progress_.turn_to(Activity::downloading,
                     [this] { return download_progress().value_or(DownloadProgress()).sentence; });
 }
@@ -212,10 +206,8 @@ void AttendanceDriver::stand_aside() {
 // --- its replay ---
 
 Task<std::optional<RunState>> AttendanceDriver::replay() {
-  const bool trusts_base = averager_.grid().dimensions() > 1 &&
-                           attendance_.footing().is_of_a_grid() && server_.log().has_replica();
-  Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), trusts_base,
-                      position_, reunion_.can_merge()};
+  Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), position_,
+                      reunion_.can_merge()};
   Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start));
   std::optional<RunState> state;
   const bool is_near = co_await come_near(replayer);
@@ -232,11 +224,10 @@ Task<std::optional<RunState>> AttendanceDriver::replay() {
 }
 
 Task<bool> AttendanceDriver::keep_donor(Replayer& replayer) {
-  attendance_.seek_donor(replayer.replay().waits_for_donor(), now());
+  attendance_.seek_donor(replayer.replay().waits_for_donor(now()), now());
   while (true) {
     const bool has_donor = co_await replayer.find_donor();
-    const bool is_awaited = averager_.steps_before_awaited() < averager_.newest_step();
-    if (!attendance_.seeks_donor_again(has_donor, is_awaited, moment())) co_return has_donor;
+    if (!attendance_.seeks_donor_again(has_donor, moment())) co_return has_donor;
     co_await replayer.await_news();
   }
 }
@@ -262,20 +253,26 @@ void AttendanceDriver::give_up_or_slow_down(Replay& replay) {
   if (std::isinf(steps) || !sites_.proximity().is_measuring()) attendance_.fell_behind();
 }
 
+// Nobody waits for a listener, so it may take its time for as long as its goal hardly moves.
 Task<bool> AttendanceDriver::draw_level(Replayer& replayer) {
-  attendance_.came_near(replayer.replay().longest_wait(network_.usual_round_trip()), now());
+  Replay& replay = replayer.replay();
+  const Duration longest = replay.longest_wait(network_.usual_round_trip());
+  attendance_.came_near(longest, now());
+  std::optional<std::uint64_t> first_goal;
   while (attendance_.goes_on_replaying(moment())) {
     const bool has_donor = co_await keep_donor(replayer);
     if (!has_donor) break;
-    const std::optional<std::uint64_t> step = replayer.replay().step();
-    averager_.ask_to_be_awaited(step.value_or(0));
-    std::optional<std::uint64_t> awaited_after;
-    if (averager_.was_heard()) awaited_after = averager_.steps_before_awaited();
-    attendance_.shorten_wait(replayer.replay().longest_wait(network_.usual_round_trip()));
-    if (attendance_.takes_state(step, awaited_after, now())) co_return true;
+    averager_.fleet().set_neighbors(short_names_of(sites_.proximity().neighbors()));
+    averager_.fleet().listen();
+    std::optional<std::uint64_t> goal = averager_.fleet().listens_after();
+    if (goal) goal = std::max(*goal, averager_.steps_begun());
+    if (goal) replay.stop_at(*goal);
+    if (!first_goal) first_goal = goal;
+    if (goal && *goal <= *first_goal + layout_.plan().fragments && !replay.step())
+      attendance_.came_near(longest, now());
+    if (attendance_.takes_state(replay.step(), goal, now())) co_return true;
     co_await replayer.await_news();
   }
-  // The search for a sponsor queues behind the replay's requests, and nobody is to wait for that.
   if (!attendance_.is_replaying()) stand_aside();
   co_return false;
 }
@@ -305,8 +302,8 @@ Task<std::optional<RunState>> AttendanceDriver::begin_to_follow() {
 Task<std::optional<StepOutcome>> AttendanceDriver::follow(Follower& follower, StepRequest request) {
   const Duration period = follower.period();
   const bool is_worth_it = is_site_worth(seconds(follower.cycle()) / follower.local_step());
-  if (attendance_.stops_following(follower.cycle(), period, averager_.grid().dimensions(), now(),
-                                  is_worth_it)) {
+  const Duration sending = without_round_trips(follower.cycle(), layout_.plan(), network_);
+  if (attendance_.stops_following(sending, period, now(), is_worth_it)) {
     co_return std::nullopt;
   }
   const Time later = now() + follower_waits_for_step;

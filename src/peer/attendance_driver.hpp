@@ -9,7 +9,6 @@
 #include "average/admission.hpp"
 #include "average/averager.hpp"
 #include "average/site_finder.hpp"
-#include "average/slow_members.hpp"
 #include "peer/attendance.hpp"
 #include "peer/member_progress.hpp"
 #include "peer/reunion.hpp"
@@ -50,7 +49,6 @@ class AttendanceDriver {
   bool is_site_worth(double period_in_steps) const;
   void give_up_or_slow_down(Replay& replay);
   Attendance::Step step_of(const StepRequest& request) const;
-  void tell_late_members(const RoundReport& round, bool is_narrowest, const Costs& costs);
   Task<std::optional<StepOutcome>> detour(StepRequest request);
   Task<std::optional<RunState>> return_to_run();
   Review conclude(Attendance::Arrival arrival, std::optional<RunState> state);
@@ -71,7 +69,6 @@ class AttendanceDriver {
   SiteFinder sites_;
   ReplicaServer server_;
   Attendance attendance_;
-  SlowMembers slow_members_;  // a pure machine may not include one of another layer
   std::optional<Replayer> replayer_;
   std::optional<Follower> follower_;
   std::optional<DownloadProgress> downloaded_;

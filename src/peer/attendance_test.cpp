@@ -76,9 +76,7 @@ class Attending : public testing::Test {
   }
 
   // The members' period is one second.
-  bool stops_following(Duration cycle, std::uint32_t grid_dimensions = 1) {
-    return peer.stops_following(cycle, 1s, grid_dimensions, at.now);
-  }
+  bool stops_following(Duration cycle) { return peer.stops_following(cycle, 1s, at.now); }
 
   Attendance peer{plan()};
   Attendance::Moment at;
@@ -199,14 +197,13 @@ TEST_F(Attending, APeerThatCouldAskNobodySeeksASponsorAgain) {
 TEST_F(Attending, AReplayWaitsForADonorOnlyOnceItHasBegun) {
   begin_detour(10);
   peer.seek_donor(false, at.now);
-  EXPECT_FALSE(peer.seeks_donor_again(false, false, at));
+  EXPECT_FALSE(peer.seeks_donor_again(false, at));
 
   peer.seek_donor(true, at.now);
   at.now += 9s;
-  EXPECT_TRUE(peer.seeks_donor_again(false, false, at));
-  EXPECT_FALSE(peer.seeks_donor_again(false, /*is_awaited=*/true, at));
+  EXPECT_TRUE(peer.seeks_donor_again(false, at));
   at.now += 1s;
-  EXPECT_FALSE(peer.seeks_donor_again(false, false, at));
+  EXPECT_FALSE(peer.seeks_donor_again(false, at));
 }
 
 TEST_F(Attending, AReplayEndsAtTheStepAfterWhichTheMembersWait) {
@@ -229,7 +226,7 @@ TEST_F(Attending, APeerThatCannotDrawLevelSeeksASponsor) {
   come_near();
   peer.seek_donor(true, at.now);
   at.now += 5s;  // without a donor, which does not count
-  EXPECT_FALSE(peer.seeks_donor_again(true, false, at));
+  EXPECT_FALSE(peer.seeks_donor_again(true, at));
   EXPECT_FALSE(peer.takes_state(std::nullopt, 13, at.now + 1s));
   EXPECT_FALSE(peer.tries_sponsor(at));
 
@@ -243,7 +240,6 @@ TEST_F(Attending, AFollowerReturnsWhenItsLinkIsFastEnough) {
   at.now += 15s;
   EXPECT_FALSE(stops_following(0s));  // not measured yet
   EXPECT_FALSE(stops_following(2s));
-  EXPECT_FALSE(stops_following(400ms, /*grid_dimensions=*/2));
   EXPECT_TRUE(stops_following(1900ms));
 
   begin_detour(30);

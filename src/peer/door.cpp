@@ -247,10 +247,10 @@ void Peer::Door::member(bool started_the_run) {
 Task<> Peer::Door::mirror_clock() {
   Averager& averager = participant_->averager();
   while (true) {
-    newest_step_ = averager.newest_step();
+    newest_step_ = averager.step_to_join();
     step_bell_.ring();
     const Time later = loop_.loop().now() + clock_wait;
-    co_await averager.await_newer_step(newest_step_, later);
+    co_await averager.await_step_to_join(newest_step_, later);
   }
 }
 
@@ -281,6 +281,7 @@ Task<> Peer::Door::run_step(StepRequest request, StepPromise promise) {
   if (has_left_) co_return;
   auto outcome = co_await participant_->average(std::move(request));
   --steps_under_way_;
+  newest_step_ = participant_->averager().step_to_join();
   promise.settle(std::move(outcome));
   step_bell_.ring();
 }

@@ -23,7 +23,6 @@ class Footing {
                            std::ranges::none_of(report.rounds, has_lost_it);
     step_ = std::max(step_, report.step);
     if (is_common) common_step_ = std::max(common_step_, report.step);
-    if (is_common) is_of_a_grid_ = report.rounds.back().grid.dimensions() > 1;
     if (!is_common) apart_from_ = std::min(report.step, apart_from_.value_or(report.step));
     if (apart_from_ < common_step_) apart_from_.reset();
     return is_common;
@@ -43,8 +42,6 @@ class Footing {
   std::uint64_t steps_apart() const { return apart_from_ ? step_ + 1 - *apart_from_ : 0; }
   // The last replica that was probably the members' too, or nothing.
   const RunState& base() const { return base_; }
-  // Whether a grid made it. Otherwise one group did, whose members hold the same bytes.
-  bool is_of_a_grid() const { return is_of_a_grid_; }
   void drop_base() { base_ = {}; }
   double work() const { return work_; }
 
@@ -54,7 +51,6 @@ class Footing {
   std::optional<std::uint64_t> apart_from_;
   RunState base_;
   double work_ = 0;
-  bool is_of_a_grid_ = false;
 };
 
 }  // namespace moshpit

@@ -245,14 +245,14 @@ Task<> MemberProgress::say_farewell(Time deadline) {
 }
 
 // A lookup can hang on a peer with a slow link for longer than a group waits. So once a member of
-// the kept group has begun the step, the others follow it.
+// the fleet has begun the step, the others follow it.
 Task<bool> MemberProgress::meet(std::uint64_t step, Time deadline) {
   turn_to(Activity::finishing);
   bool all_came = true;
   Event ended(network_.loop());
   TaskGroup waits(network_.loop());
   waits.spawn(set_after(store(await_all_at(step, deadline), all_came), ended));
-  waits.spawn(set_after(averager_.await_member_in(step), ended));
+  if (averager_.has_fleet()) waits.spawn(set_after(averager_.fleet().await_due(step), ended));
   co_await ended.wait();  // the first task has the deadline
   turn_to(Activity::training);
   co_return all_came;

@@ -65,7 +65,7 @@ void Participant::become_member(RunPlan plan) {
   options.state_codec = nothing_but_states ? plan.codec : plan.state_codec;
   options.change_codec = plan.codec;
   options.change_tensor_starts = tensor_starts_of_changes(plan);
-  options.keeps_groups = plan.mode == TrainingMode::automatic;
+  if (plan.mode == TrainingMode::automatic) options.fleet = plan;
   averager_.emplace(network_, directory_, std::move(options));
   averager_->expect_end_at(plan.steps);
   plan_ = std::move(plan);
@@ -109,7 +109,7 @@ Task<Result<void>> Participant::join(Application application, Time deadline) {
 Task<> Participant::take_place(Time deadline) {
   averager_->learn_clock(averager_->steps_over());
   averager_->take_place(place_);
-  const bool has_one_cell = plan_->mode == TrainingMode::automatic && plan_->grid.dimensions() == 1;
+  const bool has_one_cell = plan_->mode == TrainingMode::automatic;
   const bool is_contested = averager_->steps_begun() == 0 && !has_one_cell;
   const Time rest = std::min(
       deadline, network_.loop().now() + (is_contested ? placing_takes : placing_takes_later));
@@ -206,11 +206,12 @@ Task<StepOutcome> Participant::average_in_rounds(StepRequest request) {
   if (!may_be_late || !has_missed_the_others(*plan_, outcome.report)) co_return outcome;
   // Who names a step trains beside it, comes late by nature, and must not call the others to the
   // next one: it is there when they begin.
+  if (attendance_ && !next) co_return outcome;
   if (!next) co_await await_next_step(outcome.report.step);
   const std::uint64_t newest = averager_->newest_step();
   const bool is_called = !next && is_last(newest);
   if (averager_->steps_begun() > outcome.report.step) co_return outcome;  // beside this one
-  if (newest <= outcome.report.step || is_called || (attendance_ && !next)) co_return outcome;
+  if (newest <= outcome.report.step || is_called) co_return outcome;
   again.values = std::move(outcome.values);
   auto with_the_others = co_await average_once(std::move(again));
   co_return with_the_others;
@@ -245,7 +246,6 @@ Task<> Participant::keep_up() {
 }
 
 Task<StepOutcome> Participant::average_once(StepRequest request) {
-  co_await averager_->await_turn();
   if (request.rounds == 0) request.rounds = plan_->rounds;
   request.step = averager_->coming_step(request.step);
   if (averaged_at(*plan_, request.step) != request.what ||
@@ -270,11 +270,12 @@ Task<StepOutcome> Participant::average_once(StepRequest request) {
 }
 
 Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
-  Admission admission(request, plan_->outlier_factor, plan_->weight_limit);
+  const StepOrder::Entry entry = averager_->enter(request.step);
+  Admission admission(request, plan_->outlier_factor);
   const std::uint64_t length = length_of(*plan_, Averaged::state, request.fragment);
   const auto step = attendance_ ? attendance_->step_begins(request, admission) : Reunion::Step();
   auto outcome = co_await averager_->step(std::move(request), &admission);
-  if (admission.needs_group_again()) co_await average_extras(admission, step, length);
+  if (admission.needs_group_again()) co_await repair(admission, step, length);
   Review review = admission.review();
   review.can_overlap = averager_->can_overlap();
   review.round_trip = network_.usual_round_trip();
@@ -284,32 +285,17 @@ Task<StepOutcome> Participant::average_reviewed(StepRequest request) {
   co_return outcome;
 }
 
-Task<RoundReport> Participant::repair(Admission& admission, const Reunion::Step& step,
-                                      std::uint64_t state_length) {
+Task<> Participant::repair(Admission& admission, const Reunion::Step& step,
+                           std::uint64_t state_length) {
   if (attendance_) {
     auto merged = co_await attendance_->reunion().merge(step, admission);
-    if (merged) co_return *std::move(merged);
+    if (merged) co_return;
   }
   const Group group = *admission.group_for_state();
   WeightedVector state = admission.state_to_give(state_length);
   auto report = co_await averager_->average_state_in(group, state);
   if (admission.repairs_replicas()) model_bytes_received_ += report.bytes_received;
   admission.state_averaged(report, std::move(state.values));
-  co_return report;
-}
-
-Task<> Participant::average_extras(Admission& admission, const Reunion::Step& step,
-                                   std::uint64_t state_length) {
-  if (admission.group_for_state()) {
-    const auto report = co_await repair(admission, step, state_length);
-    if (report.view.count() != report.members.size()) co_return;
-  }
-  if (!admission.group_for_moments()) co_return;
-  const Group group = *admission.group_for_moments();
-  WeightedVector moments = admission.moments_to_give(plan_->changes);
-  const auto report =
-      co_await averager_->average_state_in(group, moments, Averager::Extra::moments);
-  admission.moments_averaged(report, std::move(moments.values));
 }
 
 Task<bool> Participant::leave(Time deadline) {

@@ -127,10 +127,7 @@ class Participant {
   Task<StepOutcome> average_in_rounds(StepRequest request);
   Task<StepOutcome> average_once(StepRequest request);
   Task<StepOutcome> average_reviewed(StepRequest request);
-  Task<> average_extras(Admission& admission, const Reunion::Step& step,
-                        std::uint64_t state_length);
-  Task<RoundReport> repair(Admission& admission, const Reunion::Step& step,
-                           std::uint64_t state_length);
+  Task<> repair(Admission& admission, const Reunion::Step& step, std::uint64_t state_length);
   Task<> await_next_step(std::uint64_t step);
   bool is_last(std::uint64_t step) const;
   Task<> keep_up();

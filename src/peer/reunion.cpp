@@ -40,10 +40,9 @@ Reunion::Reunion(Network& network, Averager& averager, const Donor& donor, const
       plan_(plan),
       anchors_(plan.fragments) {}
 
-// The replicas of a grid differ a little, so they have no anchor in common.
 Reunion::Step Reunion::step_begins(const StepRequest& request) {
   const Provenance& own = request.submission->provenance;
-  if (!own.tempo || !own.has_state || averager_.grid().dimensions() > 1) {
+  if (!own.tempo || !own.has_state) {
     forget_anchors();
     return {};
   }
@@ -80,7 +79,6 @@ Task<std::optional<RoundReport>> Reunion::merge(const Step& step, Admission& adm
   AnchorMerge own{*admission.group_for_state(), *terms, step.anchors.front().values,
                   tensor_starts_of_changes(plan_).at(step.fragment)};
   auto merged = co_await merge_anchors(averager_, network_.loop(), std::move(own));
-  if (!terms->handed_on.empty()) admission.put_off_moments();
   if (!std::ranges::all_of(merged.report.chunks, &ChunkReport::averaged))
     co_return std::move(merged.report);
   const double work = terms->base.work + total_weight_of(merged.report.chunks.front());

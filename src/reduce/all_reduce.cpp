@@ -149,6 +149,11 @@ RoundLimits AllReduce::limits(const Group& group, std::size_t elements) const {
   return round_limits(measured);
 }
 
+void AllReduce::learn_from(const RoundReport& round) {
+  const auto moved = static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
+  goodput_.learn(static_cast<std::uint64_t>(moved * network_.bulk_weight()), round.reducing);
+}
+
 RoundPlan AllReduce::plan(const Group& group, std::size_t elements, RoundLimits limits) const {
   RoundPlan plan;
   plan.id = group.id;
@@ -294,7 +299,6 @@ void AllReduce::hear(const PeerId& from, Bytes message) {
 
 // What the sender says of the next round may be queued behind its chunks of this one.
 void AllReduce::chunk_came(const PeerId& from) {
-  latest_chunk_ = network_.loop().now();
   for (const auto& [id, round] : running_) round->still_sending(from);
 }
 

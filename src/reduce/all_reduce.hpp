@@ -47,11 +47,9 @@ class AllReduce final : public Service {
 
   // Members may then be in one round while they begin the next.
   void expect_overlap() { overlaps_ = true; }
-  // When a running round last received a chunk, if rounds may overlap.
-  Time latest_chunk() const { return latest_chunk_; }
+  // A round that was made elsewhere has shown what the links carry.
+  void learn_from(const RoundReport& round);
   void expect_queue() { busy_times_.expect_queue(); }
-  // For which a message may wait behind the rounds' chunks. A round grants twice as much silence.
-  Duration longest_queue() const { return overlaps_ ? busy_times_.longest_queue() : Duration{0}; }
 
   // The limits for a group and a vector of this size: from measured round trips and rates.
   RoundLimits limits(const Group& group, std::size_t elements) const;
@@ -104,7 +102,6 @@ class AllReduce final : public Service {
   double weight_limit_;
   Codec codec_;
   bool overlaps_ = false;
-  Time latest_chunk_{};
   Goodput goodput_;
   BusyTimes busy_times_;
   MeasuredBandwidth bandwidth_;

@@ -76,8 +76,6 @@ std::size_t send_window(std::size_t members, double chunk_bytes) {
   return std::max(smallest_send_window, static_cast<std::size_t>(chunks));
 }
 
-Duration BusyTimes::longest_queue() const { return std::min(longest(), longest_backoff / 2); }
-
 // The wait for a lost member says nothing about the links.
 void BusyTimes::learn(const RoundReport& round, const RoundLimits& limits) {
   const Duration waited = round.lost.empty() ? Duration{0} : limits.silence;

@@ -63,7 +63,6 @@ std::size_t send_window(std::size_t members, double chunk_bytes);
 class BusyTimes {
  public:
   Duration longest() const { return std::ranges::max(times_); }
-  Duration longest_queue() const;
   // Other traffic is filling the queues.
   void expect_queue() {
     times_[rounds_ % times_.size()] = std::max(times_[rounds_ % times_.size()], unknown);

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
 #include <vector>
 
 #include "base/chunk_layout.hpp"
@@ -38,14 +37,7 @@ class PackedRound {
   void assign(const ChunkHeader& header, WeightedVector& vector);
 
  private:
-  // The squares of a member's weighted norms in the means that this one has made.
-  struct Spent {
-    double total = 0;
-    std::map<std::size_t, double> by_chunk;
-  };
-
   ChunkShape shape_of(std::size_t chunk) const;
-  double bounded_weight(std::size_t member, std::size_t chunk, const WeightedChunk& sent);
   PackedChunk mean_of(const Collection& collection, ChunkHeader& header, Reduction how);
 
   const WeightedVector* vector_;
@@ -53,8 +45,6 @@ class PackedRound {
   ChunkLayout layout_;
   std::vector<std::size_t> tensor_starts_;  // a copy: a finished round outlives its vector
   std::vector<PackedChunk> results_;
-  std::vector<std::vector<float>> residuals_;  // of the means that this member has made
-  std::map<std::size_t, Spent> spent_;         // by member
 };
 
 }  // namespace moshpit

@@ -45,36 +45,6 @@ TEST(PackedRound, MembersWithDifferentCodecsGetOneMeanAlthoughAnOwnerDies) {
   EXPECT_EQ(mean_at(table, 0), mean_at(table, 1));
 }
 
-TEST(PackedRound, TheResidualOfAnOwnerWithoutWeightIsAddedToTheMean) {
-  Member owner = packed_member(9, Codec::int8, 0);
-  Member other = packed_member(1, Codec::int8, 1);
-  std::vector of_owner(owner.weights.size(), std::vector(256, 0.5F));
-  std::vector of_other(other.weights.size(), std::vector(256, 7.0F));
-  owner.owner_residuals = of_owner;
-  other.owner_residuals = of_other;
-  RoundTable table({owner, other}, {true, false}, 1e6, Codec::int8);
-  Random random(1);
-  table.finish(random);
-  EXPECT_LT(distance_from(1.5, mean_at(table, 1)), 0.05);
-  EXPECT_LT(distance_from(0, table.result(0).owner_residuals[0]), 0.05);
-  EXPECT_TRUE(table.result(1).owner_residuals[0].empty());
-}
-
-TEST(PackedRound, TheOwnerBoundsAMemberByWhatItSent) {
-  const auto mean_with = [](float value, double weight) {
-    Member owner = packed_member(1, Codec::int8, 1);
-    owner.bounds.assign(2, {1, 4 * std::sqrt(double{packed_length})});
-    RoundTable table({owner, packed_member(value, Codec::int1, weight)}, {true, false}, 1e6,
-                     Codec::int8);
-    Random random(1);
-    table.finish(random);
-    return norm_of(mean_at(table, 0)) / std::sqrt(packed_length);
-  };
-  EXPECT_NEAR(mean_with(3, 1), 1.6, 0.2);  // one bit shortens it by a third
-  EXPECT_NEAR(mean_with(3, 1000), mean_with(3, 1), 1e-6);
-  EXPECT_LT(mean_with(1e6, 1), 5);
-}
-
 TEST(PackedRound, TheScalesTellTheNormInEveryCodec) {
   Random random(1);
   std::vector<float> values(1000);

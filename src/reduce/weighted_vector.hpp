@@ -15,12 +15,6 @@ namespace moshpit {
 // this weight: as much is paid either way. 0 if it is forgiven.
 double debt_factor(double owed, double weight);
 
-// The most that one member may put into the means of one owner.
-struct InfluenceBound {
-  double weight = 0;
-  double weighted_norm = 0;  // over all those chunks; 0: any
-};
-
 // A member contributes values + residuals, each chunk with its weight. Where a codec rounds, the
 // residuals are what has been rounded off and is still owed (error feedback): the sum of
 // weight * (value + residual) over all members is kept by every round, whatever the codec (R8).
@@ -39,11 +33,6 @@ struct WeightedVector {
   // Instead of values and residuals. A round replaces each chunk that it averages by the mean.
   Packed packed;
   std::uint32_t rotation_seed = 0;  // of those means; all members have the same one
-  // One a chunk: what is carried over from the means that this member made. Without any, equal
-  // contributions give equal bytes at any member. A round changes them in place.
-  std::span<std::vector<float>> owner_residuals;
-  Carry carry;
-  std::vector<InfluenceBound> bounds;  // one a member of the present group, or none
 
   WeightedVector() = default;
   std::size_t size() const { return packed.empty() ? values.size() : packed.elements; }

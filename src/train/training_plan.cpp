@@ -19,7 +19,7 @@ constexpr std::uint64_t largest_fragment = std::uint64_t{1} << 31;
 
 // Fewer make an average late, and more spend the period on round trips.
 constexpr std::uint64_t auto_fragments = 4;
-// A second dimension doubles the bytes and the round trips of a step.
+// A fleet has no groups. Its peers count each other up to this number (average/census.hpp).
 constexpr std::uint32_t auto_group = 64;
 // Models that train apart for hundreds of steps are worse than one that trains alone.
 constexpr std::uint32_t auto_overlap = 100;

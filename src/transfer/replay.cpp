@@ -75,7 +75,10 @@ void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now)
   crowds_ += std::max(head->fetching, 1U);
   ++heads_;
   pass_over_silent_donors(now);
-  if (head->step >= newest_.step) newest_ = *std::move(head);
+  const auto is_later = [this](const Piece& piece) { return piece.step > newest_.step; };
+  const bool is_far_enough =
+      goal_ && newest_.step >= *goal_ && std::ranges::none_of(pieces_, is_later);
+  if (head->step >= newest_.step && !is_far_enough) newest_ = *std::move(head);
 }
 
 // Another donor has just answered, so it is not this peer's link that is slow.
@@ -100,7 +103,7 @@ void Replay::begin(const ReplicaHead& head, Time now) {
   const Fingerprints own = fingerprints_of(start_.base);
   if (own.size() != head.fingerprints.size()) return;
   for (std::uint32_t fragment = 0; fragment < own.size(); ++fragment) {
-    if (own[fragment] != head.fingerprints[fragment] && !start_.trusts_base) continue;
+    if (own[fragment] != head.fingerprints[fragment]) continue;
     const Range range = layout_.pieces_of(fragment);
     for (auto i = range.begin; i < range.end; ++i) pieces_[i] = {start_.base.step, true};
   }
@@ -161,6 +164,7 @@ std::vector<std::pair<PeerId, ReplicaQuestion>> Replay::questions(Duration round
     awaited_ += piece.expected;
     awaited_from_[*donor] += piece.expected;
     all.emplace_back(*donor, ReplicaQuestion{ReplicaQuestion::Kind::fetch, i, piece.step});
+    if (goal_) all.back().second.until = newest_.step;
     all.back().second.results_only = can_merge_ && layout_.pieces()[i].fragment;
   }
   return all;
@@ -197,6 +201,10 @@ std::optional<PieceUpdate> Replay::piece(std::uint32_t index) const {
   if (!own.step || own.is_in_base) return std::nullopt;
   const Range range = layout_.pieces()[index].range;
   return PieceUpdate{*own.step, to_bytes(std::as_bytes(values_.part(range.begin, range.size())))};
+}
+
+bool Replay::waits_for_donor(Time now) const {
+  return began_ && !can_merge_ && now > *began_ + least_trial / 4;
 }
 
 bool Replay::is_near() const {

@@ -21,8 +21,6 @@ class Replay {
   struct Start {
     RunState base{};  // a replica that the members may have had, or nothing
     double work = 0;  // of this peer's state; a donor has as much, and more than the base
-    // The replicas of a grid differ a little, so its members' fingerprints say nothing.
-    bool trusts_base = false;
     std::uint64_t position = 0;  // this peer's, which its own steps have raised since the base
     bool can_merge = false;      // it knows of peers that have had its anchors
   };
@@ -40,9 +38,9 @@ class Replay {
   std::optional<PieceUpdate> piece(std::uint32_t index) const;
 
   // Whether it would be a loss to give up without one.
-  bool waits_for_donor() const { return began_ && !can_merge_; }
+  bool waits_for_donor(Time now) const;
   bool has_donor() const { return !donors_.empty(); }
-  // So little is left that the members can wait for it.
+  // So little is left that this peer can listen to the members meanwhile.
   bool is_near() const;
   // For so long at most.
   Duration longest_wait(Duration round_trip) const;
@@ -52,7 +50,9 @@ class Replay {
   double steps_for_results(Time now) const;
   // From now on the members are asked to leave half of that rate for the missing pieces.
   void ask_for_longer_period() { asks_for_longer_period_ = true; }
-  // The step that all pieces have, if it is the newest one of any donor.
+  // Later results come in another way, so it follows the donors no further than it must.
+  void stop_at(std::uint64_t step) { goal_ = step; }
+  // The step that all pieces have, if it is the newest one that it follows.
   std::optional<std::uint64_t> step() const;
   // Requires: step().
   RunState take();
@@ -88,6 +88,7 @@ class Replay {
   std::map<PeerId, Time> heard_;
   std::size_t awaited_ = 0;  // bytes
   ReplicaHead newest_;
+  std::optional<std::uint64_t> goal_;
   std::optional<Time> began_;  // plus the time without a donor, which says nothing of the link
   std::uint64_t received_ = 0;
   std::uint64_t bytes_of_weights_ = 0;

@@ -15,11 +15,10 @@ constexpr Duration between_looks_for_piece = std::chrono::milliseconds(20);
 
 }  // namespace
 
-ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late,
-                             CanMerge can_merge, OwnReplay own_replay)
+ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, CanMerge can_merge,
+                             OwnReplay own_replay)
     : network_(network),
       layout_(layout),
-      was_late_(std::move(was_late)),
       can_merge_(std::move(can_merge)),
       own_replay_(std::move(own_replay)),
       log_(layout),
@@ -71,10 +70,11 @@ Duration ReplicaServer::period_asked_for() const {
   return std::min(longest, cadence_.local_step * layout_.plan().overlap);
 }
 
-void ReplicaServer::hear(const PeerId& from, Bytes message) {
-  const auto said = decode_replica_question(message);
-  if (!said || said->kind != ReplicaQuestion::Kind::late) return;
-  was_late_(from, {said->step.value_or(0), said->index});
+std::uint32_t ReplicaServer::fetching() const {
+  const Time now = network_.loop().now();
+  return static_cast<std::uint32_t>(std::ranges::count_if(visitors_, [&](auto& one) {
+    return now < one.second + request_stands && !(sponsorship_ && one.first == follower_);
+  }));
 }
 
 void ReplicaServer::forget(PeerId peer) {
@@ -116,7 +116,8 @@ Bytes ReplicaServer::fetched(const Contact& asker, const ReplicaQuestion& questi
     const auto referral = refer(network_, chains_, question.index, asker, question.insists);
     if (referral) return encode(*referral);
   }
-  const PieceUpdate update = log_.update(layout_.pieces()[question.index], question.step);
+  const PieceUpdate update =
+      log_.update(layout_.pieces()[question.index], question.step, question.until);
   return question.results_only && !update.values.empty() ? Bytes() : encode(update);
 }
 
@@ -127,9 +128,7 @@ Bytes ReplicaServer::answer_anybody(const Contact& asker, const ReplicaQuestion&
     if (question.period > 0) periods_asked_for_[peer] = {from_seconds(question.period), now};
     ReplicaHead own = head(question.step);
     own.can_merge = can_merge_(peer);
-    own.fetching = static_cast<std::uint32_t>(std::ranges::count_if(visitors_, [&](auto& one) {
-      return now < one.second + request_stands && !(sponsorship_ && one.first == follower_);
-    }));
+    own.fetching = fetching();
     return encode(own);
   }
   if (question.kind == ReplicaQuestion::Kind::fetch) return fetched(asker, question);

@@ -19,11 +19,10 @@ namespace moshpit {
 
 class ReplicaServer final : public Service {
  public:
-  using WasLate = std::function<void(const PeerId& says, RoundTime)>;
   using CanMerge = std::function<bool(const PeerId& with)>;
   using OwnReplay = std::function<const Replay*()>;  // null unless this peer is catching up
 
-  ReplicaServer(Network& network, const ReplicaLayout& layout, WasLate was_late, CanMerge can_merge,
+  ReplicaServer(Network& network, const ReplicaLayout& layout, CanMerge can_merge,
                 OwnReplay own_replay);
   ReplicaServer(const ReplicaServer&) = delete;
   ReplicaServer& operator=(const ReplicaServer&) = delete;
@@ -42,9 +41,11 @@ class ReplicaServer final : public Service {
   // Whether a linked peer has taken pieces here, and has not been in this peer's group since.
   std::size_t visitors() const { return visitors_.size(); }
   bool has_visitors() const { return !visitors_.empty(); }
+  // The peers that are catching up from this one now.
+  std::uint32_t fetching() const;
 
   Task<Bytes> answer(Contact from, Bytes question) override;
-  void hear(const PeerId& from, Bytes message) override;
+  void hear(const PeerId& /*from*/, Bytes /*message*/) override {}
   void disconnected(const PeerId& peer, LinkEnd /*end*/) override { forget(peer); }
 
  private:
@@ -57,7 +58,6 @@ class ReplicaServer final : public Service {
 
   Network& network_;
   const ReplicaLayout& layout_;
-  WasLate was_late_;
   CanMerge can_merge_;
   OwnReplay own_replay_;
   PieceChains chains_;

@@ -59,12 +59,13 @@ ReplicaHead ResultLog::head(std::optional<std::uint64_t> step, Time now) const {
 }
 
 std::optional<std::vector<EncodedChunk>> ResultLog::results(const ReplicaLayout::Piece& piece,
-                                                            std::uint64_t step) const {
+                                                            std::uint64_t step,
+                                                            std::uint64_t until) const {
   if (step < since_ || !piece.fragment) return std::nullopt;
   std::vector<EncodedChunk> all;
   std::size_t bytes = 0;
   for (const auto& [number, entry] : entries_) {
-    const bool is_wanted = number > step && number <= replica_.step;
+    const bool is_wanted = number > step && number <= until;
     if (!is_wanted || fragment_at(layout_.plan(), number) != piece.fragment) continue;
     for (EncodedChunk& result : ReplicaLayout::encoded(piece, entry.mean)) {
       bytes += result.values.size();
@@ -75,11 +76,12 @@ std::optional<std::vector<EncodedChunk>> ResultLog::results(const ReplicaLayout:
   return all;
 }
 
-PieceUpdate ResultLog::update(const ReplicaLayout::Piece& piece,
-                              std::optional<std::uint64_t> step) const {
-  if (step >= replica_.step) return {*step};
-  if (auto all = step ? results(piece, *step) : std::nullopt) {
-    return {replica_.step, {}, *std::move(all)};
+PieceUpdate ResultLog::update(const ReplicaLayout::Piece& piece, std::optional<std::uint64_t> step,
+                              std::uint64_t until) const {
+  if (until == 0 || until > replica_.step) until = replica_.step;
+  if (step >= until) return {*step};
+  if (auto all = step ? results(piece, *step, until) : std::nullopt) {
+    return {until, {}, *std::move(all)};
   }
   std::vector<float> values(piece.range.size());
   copy_from(replica_, piece.range, values);

@@ -30,7 +30,8 @@ class ResultLog {
   const RunState& replica() const { return replica_; }
   ReplicaHead head(std::optional<std::uint64_t> step, Time now) const;
   // The results since `step` if the log has them and they are shorter, and otherwise the values.
-  PieceUpdate update(const ReplicaLayout::Piece& piece, std::optional<std::uint64_t> step) const;
+  PieceUpdate update(const ReplicaLayout::Piece& piece, std::optional<std::uint64_t> step,
+                     std::uint64_t until = 0) const;
 
   std::size_t bytes() const { return bytes_; }
 
@@ -43,7 +44,7 @@ class ResultLog {
 
   std::size_t capacity() const;
   std::optional<std::vector<EncodedChunk>> results(const ReplicaLayout::Piece& piece,
-                                                   std::uint64_t step) const;
+                                                   std::uint64_t step, std::uint64_t until) const;
 
   const ReplicaLayout& layout_;
   RunState replica_;

@@ -86,24 +86,6 @@ void put(const StepBegun& begun, wire::MatchNote& out) {
   out.mutable_step_begun()->set_step(begun.step);
 }
 
-void put(const RoundLate& late, wire::MatchNote& out) {
-  to_wire(late.time, *out.mutable_round_late()->mutable_time());
-  out.mutable_round_late()->set_wait_nanoseconds(to_wire(late.wait));
-}
-
-void put(const Renewal& renewal, wire::MatchNote& out) {
-  wire::Renewal& message = *out.mutable_renewal();
-  message.set_kind(static_cast<std::uint32_t>(renewal.kind));
-  to_wire(renewal.time, *message.mutable_time());
-  message.set_round(to_wire(renewal.round));
-  for (const RenewalTerms& terms : renewal.terms) {
-    wire::RenewalTerms& entry = *message.add_terms();
-    entry.set_bandwidth(terms.bandwidth);
-    entry.set_content(terms.content);
-    entry.set_note(std::string(as_text(terms.note)));
-  }
-}
-
 // Nothing also if a contact is malformed: a group with an unknown member is no group.
 std::optional<std::vector<Contact>> members_from_wire(const wire::Assembled& message) {
   std::vector<Contact> members;
@@ -167,29 +149,6 @@ std::optional<MatchNote> take(const wire::Declined& message) {
 std::optional<MatchNote> take(const wire::StepBegun& message) {
   if (message.step() > step_limit) return std::nullopt;
   return StepBegun{message.step()};
-}
-
-std::optional<MatchNote> take(const wire::RoundLate& message) {
-  const auto time = time_from_wire(message.time());
-  const auto wait = duration_from_wire(message.wait_nanoseconds());
-  if (!time || !wait || *wait > RoundLate::longest) return std::nullopt;
-  return RoundLate{*time, *wait};
-}
-
-std::optional<MatchNote> take(const wire::Renewal& message) {
-  const auto time = time_from_wire(message.time());
-  const auto round = id_from_wire<RoundId>(message.round());
-  if (!time || !round || message.kind() < 1 || message.kind() > 4) return std::nullopt;
-  Renewal renewal{static_cast<Renewal::Kind>(message.kind()), *time, *round};
-  const auto size = static_cast<std::size_t>(message.terms_size());
-  const std::size_t own = renewal.kind == Renewal::Kind::terms ? 1 : 0;
-  const bool fits = renewal.kind == Renewal::Kind::formed ? size <= group_size_limit : size == own;
-  if (!fits) return std::nullopt;
-  for (const wire::RenewalTerms& terms : message.terms()) {
-    if (terms.note().size() > member_note_limit) return std::nullopt;
-    renewal.terms.push_back({terms.bandwidth(), terms.content(), to_bytes(terms.note())});
-  }
-  return renewal;
 }
 
 template <class T>
@@ -321,10 +280,6 @@ std::optional<MatchNote> decode_match_note(ByteView bytes) {
       return take(message.declined());
     case wire::MatchNote::kStepBegun:
       return take(message.step_begun());
-    case wire::MatchNote::kRoundLate:
-      return take(message.round_late());
-    case wire::MatchNote::kRenewal:
-      return take(message.renewal());
     case wire::MatchNote::NOTE_NOT_SET:
       break;
   }

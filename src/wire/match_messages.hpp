@@ -83,38 +83,7 @@ struct StepBegun {
   std::uint64_t step = 0;
 };
 
-struct RoundLate {
-  static constexpr Duration longest = std::chrono::seconds(30);
-
-  RoundTime time;
-  Duration wait{0};
-};
-
-// What a member brings to a round, as in MatchQuestion.
-struct RenewalTerms {
-  std::uint64_t bandwidth = 0;
-  std::uint64_t content = 0;
-  Bytes note{};
-
-  bool operator==(const RenewalTerms&) const = default;
-};
-
-// What the sender does at `time`, in a run that keeps its group (match/kept_group.hpp).
-struct Renewal {
-  enum class Kind : std::uint8_t {
-    terms = 1,      // renews the group of `round`; `terms` holds exactly its own
-    formed = 2,     // has renewed the group as `round`, with these `terms` of all members
-    searching = 3,  // uses ordinary matchmaking
-    apart = 4,      // keeps a group that the receiver is not in
-  };
-  Kind kind = Kind::searching;
-  RoundTime time;
-  RoundId round{};
-  std::vector<RenewalTerms> terms{};
-};
-
-using MatchNote =
-    std::variant<Assembled, Withdrawal, Redirection, Declined, StepBegun, Renewal, RoundLate>;
+using MatchNote = std::variant<Assembled, Withdrawal, Redirection, Declined, StepBegun>;
 
 // A hash of what all members must agree on. Their order counts, and by what they share out the
 // vector: their bandwidths, and whether they accept connections. And whether they average at all.

@@ -94,18 +94,14 @@ void write_company(const Provenance& provenance, wire::Provenance& message) {
   message.mutable_kept_anchors()->Add(anchors.kept.begin(), anchors.kept.end());
   message.set_settled_until(anchors.settled_until);
   message.set_spoilt_step(anchors.spoilt_step);
-  Bytes neighbors;
-  for (const std::uint16_t one : provenance.neighbors) append_little_endian(neighbors, one);
-  message.set_neighbors(std::string(as_text(neighbors)));
+  message.set_missed_samples(provenance.missed_samples);
 }
 
 void read_company(const wire::Provenance& message, Provenance& provenance) {
   provenance.anchors = {{message.kept_anchors().begin(), message.kept_anchors().end()},
                         message.settled_until(),
                         message.spoilt_step()};
-  for (ByteView rest = as_bytes(message.neighbors()); rest.size() >= 2; rest = rest.subspan(2)) {
-    provenance.neighbors.push_back(read_little_endian<std::uint16_t>(rest));
-  }
+  provenance.missed_samples = is_amount(message.missed_samples()) ? message.missed_samples() : 0;
 }
 
 }  // namespace

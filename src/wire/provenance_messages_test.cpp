@@ -41,13 +41,13 @@ TEST(ProvenanceMessage, TheLongestOfAutoModeFitsIntoANote) {
   provenance.tempo =
       Tempo{.costs = {}, .position = most, .all_end = true, .is_edited = true, .batch = 1};
   provenance.anchors = {std::vector(AnchorNews::most_kept, most), most, most - 1};
-  provenance.neighbors.assign(most_neighbors, 0x1234);
+  provenance.missed_samples = 12;
   provenance.strikes = 24;
   provenance.setup = 0xffff;
   const Bytes sent = encode(provenance);
   EXPECT_LE(sent.size() + 40, member_note_limit) << "with room for the numbers that are 0 here";
   const Provenance received = decode_provenance(sent).value();
-  EXPECT_EQ(received.neighbors, provenance.neighbors);
+  EXPECT_EQ(received.missed_samples, 12);
   EXPECT_EQ(received.anchors.kept, provenance.anchors.kept);
   EXPECT_EQ(received.anchors.spoilt_step, most - 1);
 }

@@ -51,6 +51,7 @@ Bytes encode(const ReplicaQuestion& question) {
   message.set_results_only(question.results_only);
   message.set_insists(question.insists);
   message.set_ends_run(question.ends_run);
+  message.set_until(question.until);
   return serialise(message);
 }
 
@@ -75,7 +76,8 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
                          std::min(message.period(), longest_period),
                          message.results_only(),
                          message.insists(),
-                         message.ends_run()};
+                         message.ends_run(),
+                         message.until()};
 }
 
 Bytes encode(const ReplicaHead& head) {

@@ -27,7 +27,6 @@ struct ReplicaQuestion {
     head,    // with the member's fingerprints at `step`, if it still has them
     follow,  // the asker has anchors with `fingerprints`, and wants the member as its sponsor
     submit,  // it has swapped all pieces of fragment `index`, with this `update` and `samples`
-    late,    // a message without an answer: the receiver was late in round `index` of `step`
     // On Protocol::pieces. The answer is a PieceUpdate.
     fetch,  // piece `index`, which the asker has as of `step`, or not at all
     swap,   // a follower's `changes` to piece `index`, if any, for that of the run
@@ -44,6 +43,7 @@ struct ReplicaQuestion {
   bool results_only = false;  // for `fetch`: the member is to refuse instead of sending values
   bool insists = false;       // for `fetch`: the asker takes no Referral in place of a whole piece
   bool ends_run = false;      // for `submit`: the follower wants the run to end where it is
+  std::uint64_t until = 0;    // of a fetch: no results of later steps; 0: all
 };
 
 enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };

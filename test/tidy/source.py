@@ -7,7 +7,8 @@ from pathlib import PurePosixPath
 TEST_FOLDERS = ("test", "fuzz")
 
 
-SAME_LAYER = {"auto": "train"}  # folders of src/ that belong to another one's layer
+# Folders of src/ that belong to another one's layer.
+SAME_LAYER = {"auto": "train", "fleet": "average"}
 
 
 def area_of_path(path):

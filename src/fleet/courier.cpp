@@ -1,0 +1,69 @@
+#include "fleet/courier.hpp"
+
+#include <functional>
+
+namespace moshpit {
+namespace {
+
+constexpr Duration longest_dial = std::chrono::seconds(3);
+// The leader has dropped a dead peer before so many dials have failed.
+constexpr int failures_of_a_missing_path = 3;
+constexpr Duration failures_are_kept = std::chrono::minutes(1);
+
+}  // namespace
+
+void Courier::reach(const Contact& peer) {
+  if (!peer.is_host() || peer.id == network_.id() || network_.connected(peer.id)) return;
+  if (dialing_.insert(peer.id).second) dials_.spawn(dial(peer));
+}
+
+Task<> Courier::dial(Contact peer) {
+  const Time deadline = network_.loop().now() + longest_dial;
+  [[maybe_unused]] const auto linked = co_await network_.connect(peer, deadline);
+  dialing_.erase(peer.id);
+  if (network_.connected(peer.id)) co_return;
+  Failures& failures = failures_[peer.id];
+  failures = {peer, failures.count + 1, network_.loop().now()};
+  unreachable_(peer.id);
+}
+
+std::size_t Courier::send(const Letter& letter) {
+  const SharedBytes bytes(encode(letter.message));
+  const Priority priority =
+      std::holds_alternative<StepPart>(letter.message) ? Priority::bulk : Priority::control;
+  for (const PeerId& peer : letter.to) {
+    if (peer == network_.id() || network_.tell(peer, Protocol::fleet, {{}, bytes}, priority))
+      continue;
+    waiting_.emplace(peer, Mail{network_.loop().now(), bytes, priority});
+  }
+  return bytes.view().size();
+}
+
+void Courier::connected(const PeerId& peer) {
+  failures_.erase(peer);
+  const auto [first, end] = waiting_.equal_range(peer);
+  for (auto mail = first; mail != end; ++mail)
+    network_.tell(peer, Protocol::fleet, {{}, mail->second.bytes}, mail->second.priority);
+  waiting_.erase(first, end);
+}
+
+void Courier::drop_old_mail() {
+  const Time oldest = network_.loop().now() - longest_dial;
+  std::erase_if(waiting_, [oldest](const auto& mail) { return mail.second.since < oldest; });
+}
+
+std::vector<PeerId> Courier::unreached(const std::function<bool(const PeerId&)>& is_wanted) {
+  const Time now = network_.loop().now();
+  std::erase_if(failures_, [&](const auto& one) {
+    return !is_wanted(one.first) && now > one.second.latest + failures_are_kept;
+  });
+  std::vector<PeerId> peers;
+  for (const auto& [peer, failures] : failures_) {
+    if (failures.count < failures_of_a_missing_path || !is_wanted(peer)) continue;
+    peers.push_back(peer);
+    if (now > failures.latest + longest_dial) reach(failures.peer);
+  }
+  return peers;
+}
+
+}  // namespace moshpit
