@@ -38,6 +38,19 @@ std::vector<FleetMachine> albert_machines(Random& random, std::optional<double> 
   return all;
 }
 
+std::vector<FleetMachine> home_machines() {
+  constexpr std::array steps{1000ms, 1000ms, 1500ms, 1000ms, 2000ms};
+  std::vector<FleetMachine> all;
+  for (const double up :
+       {200, 100, 500, 50, 200, 100, 1000, 50, 100, 25, 200, 500, 50, 100, 200, 25}) {
+    all.push_back(
+        {{.bytes_per_second_up = up * bytes_of_a_megabit,
+          .bytes_per_second_down = std::clamp(5 * up, 250.0, 1500.0) * bytes_of_a_megabit},
+         steps.at(all.size() % steps.size())});
+  }
+  return all;
+}
+
 struct RowKey {
   std::string_view name;
   double least = 0;
@@ -67,6 +80,7 @@ std::optional<FleetRow> FleetRow::named(std::string_view name) {
   if (name == "churn256") return FleetRow{.peers = 256, .longest_period = 1600ms, .life = 140s};
   if (name == "thin") return FleetRow{.peers = 24, .longest_period = 1100ms, .thin = 0.25};
   if (name == "outbound") return FleetRow{.peers = 32, .longest_period = 1900ms, .outbound = 0.75};
+  if (name == "homes") return FleetRow{.peers = 16, .longest_period = 3s, .is_homes = true};
   if (name != "albert") return std::nullopt;
   return FleetRow{
       .peers = 66, .longest_period = 1100ms, .life = 700s, .is_albert = true, .millions = 18};
@@ -98,7 +112,9 @@ NetworkModel FleetRow::network() const {
 }
 
 std::vector<FleetMachine> FleetRow::machines(Random random) const {
-  const auto kinds = is_albert ? albert_machines(random, mbit) : std::vector<FleetMachine>(1);
+  const auto kinds = is_albert  ? albert_machines(random, mbit)
+                     : is_homes ? home_machines()
+                                : std::vector<FleetMachine>(1);
   std::vector<FleetMachine> all;
   for (std::size_t i = 0; i < peers; ++i) {
     FleetMachine& machine = all.emplace_back(kinds[i * kinds.size() / peers]);

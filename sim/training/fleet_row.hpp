@@ -27,6 +27,7 @@ struct FleetRow {
   double thin = 0;             // the share of peers with uplinks of 30 Mbit/s
   double outbound = 0;         // the share of outbound-only peers
   bool is_albert = false;      // the devices and links of the paper's preemptible fleet
+  bool is_homes = false;       // uplinks of 25 to 1,000 Mbit/s, and steps of 1 to 2 s
   double millions = 25;        // of parameters
   bool has_moments = false;
   std::optional<double> mbit{};          // of all links; without it 100, or the paper's

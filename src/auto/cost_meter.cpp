@@ -57,7 +57,9 @@ void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
   if (bytes == 0 || round.outcome != RoundOutcome::averaged || review.has_listened) return;
   // A round also waits for other members, which report their links themselves.
   double sending = sending_time(seconds(round.reducing), round_trips_.least());
-  if (review.sending > Duration{0}) sending = seconds(review.sending);
+  // Rounds that take far longer than this member's upload must not make more bits look free.
+  if (review.sending > Duration{0})
+    sending = std::max(seconds(review.sending), sending / (most_steps_at_once + 1));
   // A limiter lets short bursts pass at full speed.
   if (review.bandwidth_limit > 0) sending = std::max(sending, bytes / review.bandwidth_limit);
   const double whole = seconds(outcome.report.duration) + between_steps;

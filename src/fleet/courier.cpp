@@ -8,13 +8,14 @@ namespace {
 constexpr Duration longest_dial = std::chrono::seconds(3);
 // The leader has dropped a dead peer before so many dials have failed.
 constexpr int failures_of_a_missing_path = 3;
+constexpr Duration time_to_write = std::chrono::milliseconds(2);
 constexpr Duration failures_are_kept = std::chrono::minutes(1);
 
 }  // namespace
 
 void Courier::reach(const Contact& peer) {
   if (!peer.is_host() || peer.id == network_.id() || network_.connected(peer.id)) return;
-  if (dialing_.insert(peer.id).second) dials_.spawn(dial(peer));
+  if (dialing_.insert(peer.id).second) tasks_.spawn(dial(peer));
 }
 
 Task<> Courier::dial(Contact peer) {
@@ -29,14 +30,28 @@ Task<> Courier::dial(Contact peer) {
 
 std::size_t Courier::send(const Letter& letter) {
   const SharedBytes bytes(encode(letter.message));
-  const Priority priority =
-      std::holds_alternative<StepPart>(letter.message) ? Priority::bulk : Priority::control;
+  const auto* const part = std::get_if<StepPart>(&letter.message);
   for (const PeerId& peer : letter.to) {
-    if (peer == network_.id() || network_.tell(peer, Protocol::fleet, {{}, bytes}, priority))
-      continue;
-    waiting_.emplace(peer, Mail{network_.loop().now(), bytes, priority});
+    if (part != nullptr && part->wants_receipt) {
+      tasks_.spawn(send_last(peer, bytes));
+    } else {
+      send_now(peer, bytes, part != nullptr ? Priority::bulk : Priority::control);
+    }
   }
   return bytes.view().size();
+}
+
+void Courier::send_now(const PeerId& peer, const SharedBytes& bytes, Priority priority) {
+  if (peer == network_.id() || network_.tell(peer, Protocol::fleet, {{}, bytes}, priority)) return;
+  waiting_.emplace(peer, Mail{network_.loop().now(), bytes, priority});
+}
+
+// A link writes all that it has at once. The part that ends a timed upload would leave together
+// with the signal that begins it, before the parts on other links.
+Task<> Courier::send_last(PeerId peer, SharedBytes bytes) {
+  const Time written = network_.loop().this_instant() + time_to_write;
+  co_await network_.loop().sleep_until(written);
+  send_now(peer, bytes, Priority::bulk);
 }
 
 void Courier::connected(const PeerId& peer) {

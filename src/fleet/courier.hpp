@@ -19,7 +19,7 @@ class Courier {
  public:
   // `unreachable` is called from the loop when a dial has failed.
   Courier(Network& network, std::function<void(const PeerId&)> unreachable)
-      : network_(network), unreachable_(std::move(unreachable)), dials_(network.loop()) {}
+      : network_(network), unreachable_(std::move(unreachable)), tasks_(network.loop()) {}
 
   // Dials the peer, unless it has a link or accepts none.
   void reach(const Contact& peer);
@@ -44,6 +44,8 @@ class Courier {
     Time latest{};
   };
 
+  void send_now(const PeerId& peer, const SharedBytes& bytes, Priority priority);
+  Task<> send_last(PeerId peer, SharedBytes bytes);
   Task<> dial(Contact peer);
 
   Network& network_;
@@ -51,7 +53,7 @@ class Courier {
   std::multimap<PeerId, Mail> waiting_;
   std::set<PeerId> dialing_;
   std::map<PeerId, Failures> failures_;
-  TaskGroup dials_;
+  TaskGroup tasks_;
 };
 
 }  // namespace moshpit

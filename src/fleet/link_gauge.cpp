@@ -12,10 +12,13 @@ constexpr std::size_t few_steps = 4;
 constexpr std::size_t many_steps = 8;
 constexpr std::size_t steps_to_recover = 16;
 constexpr std::size_t steps_remembered = 32;
+// From here down, a member has no room for results.
+constexpr double speed_without_chunks = 0.5;
 // Equal links differ by less over many steps, and by less than its cube over a few.
 constexpr double beyond_chance = 1.5;
-// Seconds. An upload that takes less, or less than this share of a local step, delays nobody.
+// Seconds. An upload that takes less delays nobody.
 constexpr double harmless_upload = 0.02;
+// Nor does one of this share of a local step, unless results follow it.
 constexpr double harmless_share_of_step = 0.125;
 // Older work would need less weight, which only a follower's sponsor gives it.
 constexpr double least_share_to_send = 0.25;
@@ -31,6 +34,10 @@ double smoothed(double before, double latest) {
   return before > 0 && latest > 0 ? std::lerp(before, latest, 0.25) : std::max(before, latest);
 }
 
+double lateness_in(const LinkGauge::Step& step) {
+  return std::max(least_lateness, step.local_step / 2);
+}
+
 }  // namespace
 
 double LinkGauge::least(float LinkTimes::*time, std::size_t steps) const {
@@ -40,17 +47,37 @@ double LinkGauge::least(float LinkTimes::*time, std::size_t steps) const {
          time;
 }
 
+// The shortest time may be that of a late signal.
 // Steps that overlap share the links, but that explains no more than twice the time.
 double LinkGauge::best_usual_upload() const {
   const auto few = static_cast<std::ptrdiff_t>(std::min(few_steps, usual_uploads_.size()));
-  return std::max(std::ranges::min(usual_uploads_),
+  std::deque<double> sorted = usual_uploads_;
+  std::ranges::sort(sorted);
+  return std::max(sorted[sorted.size() > many_steps ? 1 : 0],
                   *std::min_element(usual_uploads_.begin(), usual_uploads_.begin() + few) / 2);
 }
 
-double LinkGauge::share_to_send() const { return std::clamp(2 * speed_, least_share_to_send, 1.0); }
+double LinkGauge::share_to_send() const {
+  return std::clamp(std::max(2 * speed_, harmless_share_), least_share_to_send, 1.0);
+}
+
+// A link that falls behind with the results makes its member miss every call.
+void LinkGauge::listened(const Step& step) {
+  const double usual = step.usual.round;
+  const bool is_late =
+      usual > 0 && step.own.round > std::max(slowest_downlink * usual, usual + lateness_in(step));
+  late_listenings_ = is_late ? late_listenings_ + 1 : 0;
+  sets_the_pace_ = sets_the_pace_ || late_listenings_ >= many_steps;
+}
 
 void LinkGauge::step_ended(const Step& step) {
-  recent_.push_back({step.own.upload > 0 ? step.own.upload : latest().upload, step.own.round});
+  late_listenings_ = 0;
+  steps_untimed_ = step.own.upload > 0 ? 0 : steps_untimed_ + 1;
+  float upload = step.own.upload > 0 ? step.own.upload : latest().upload;
+  // Others carry its values out of its site by now.
+  if (step.shares_its_link && steps_untimed_ >= few_steps)
+    upload = std::min(upload, static_cast<float>(harmless_upload));
+  recent_.push_back({upload, step.own.round});
   if (recent_.size() > many_steps) recent_.pop_front();
   if (step.usual.upload > 0) usual_uploads_.push_front(step.usual.upload);
   if (usual_uploads_.size() > steps_remembered) usual_uploads_.pop_back();
@@ -68,7 +95,7 @@ void LinkGauge::step_ended(const Step& step) {
 // A round's time also depends on when the call came, so it needs more steps than an upload's.
 void LinkGauge::judge(const Step& step) {
   ++steps_judged_;
-  const double lateness = std::max(least_lateness, step.local_step / 2);
+  const double lateness = lateness_in(step);
   const auto is_late = [&](float LinkTimes::*time, double times, std::size_t steps) {
     float& slowest = slowest_usual_.*time =
                          std::max(step.usual.*time, fading * slowest_usual_.*time);
@@ -81,12 +108,17 @@ void LinkGauge::judge(const Step& step) {
 }
 
 void LinkGauge::follow_speed(const Step& step) {
-  const double harmless = std::max(harmless_upload, harmless_share_of_step * step.local_step);
+  harmless_share_ = harmless_share_of_step * step.local_step / step.own.upload;
   const double usual = std::accumulate(usual_uploads_.begin(), usual_uploads_.end(), 0.0) /
                        static_cast<double>(usual_uploads_.size());
+  // The usual time varies with the queues, so the one that makes this link more usual counts.
   const auto speed_at = [&](double upload) {
-    return std::min(fastest_uplink, std::max<double>({step.usual.upload, usual, harmless}) /
-                                        std::max(upload, harmless));
+    const double own = std::max(upload, harmless_upload);
+    const double best =
+        std::max(std::min<double>(best_usual_upload(), step.usual.upload), harmless_upload);
+    return std::min(
+        fastest_uplink,
+        std::clamp(own, best, std::max<double>({step.usual.upload, usual, harmless_upload})) / own);
   };
   const double recently = speed_at(least(&LinkTimes::upload, few_steps));
   const double lastingly = speed_at(least(&LinkTimes::upload, many_steps));
@@ -94,10 +126,13 @@ void LinkGauge::follow_speed(const Step& step) {
   const bool is_faster = now > beyond_chance * speed_ || (speed_ < 1 && beyond_chance * now > 1);
   faster_steps_ = is_faster ? faster_steps_ + 1 : 0;
   const double before = speed_;
-  if (beyond_chance * lastingly < before) speed_ = lastingly;
+  if (lastingly < before / (before == speed_without_chunks ? 1 : beyond_chance)) speed_ = lastingly;
   if (std::pow(beyond_chance, 3) * recently < before) speed_ = recently;
   if (faster_steps_ >= steps_to_recover)
     speed_ = speed_at(std::ranges::max(recent_, {}, &LinkTimes::upload).upload);
+  // An owner's upload queues behind its results.
+  if (step.is_owner)
+    speed_ = std::max(speed_, std::min(before, before > 1 ? 1 : speed_without_chunks));
   if (!step.is_owner) speed_ = std::min(speed_, std::max(before, 1.0));
   if (speed_ != before) faster_steps_ = 0;
   if (speed_ < beyond_chance && beyond_chance * speed_ > 1) speed_ = 1;

@@ -25,6 +25,8 @@ class LinkGauge {
   };
 
   void step_ended(const Step& step);
+  // In its place if this member has missed the call, and then had to wait for the results.
+  void listened(const Step& step);
 
   LinkTimes latest() const { return recent_.empty() ? LinkTimes() : recent_.back(); }
   // For how long a step fills its uplink, in seconds a bit; 0: unknown.
@@ -36,7 +38,7 @@ class LinkGauge {
   bool sets_the_pace() const { return sets_the_pace_; }
   // The steps so far are not to count for that.
   void excuse() {
-    steps_judged_ = 0;
+    steps_judged_ = late_listenings_ = 0;
     sets_the_pace_ = false;
   }
 
@@ -48,12 +50,15 @@ class LinkGauge {
 
   std::deque<LinkTimes> recent_;
   double speed_ = 1;
+  double harmless_share_ = 0;         // of a change
   std::deque<double> usual_uploads_;  // newest first
   LinkTimes slowest_usual_;           // of recent steps
   double load_ = 0;
   double sending_ = 0;
   std::size_t faster_steps_ = 0;  // in a row
   std::size_t steps_judged_ = 0;
+  std::size_t steps_untimed_ = 0;    // in a row
+  std::size_t late_listenings_ = 0;  // in a row
   bool sets_the_pace_ = false;
 };
 

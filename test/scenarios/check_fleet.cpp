@@ -21,6 +21,7 @@ Rows, with 25M parameters, 100 Mbit/s and round trips of 50 ms:
   albert     the paper's 66 devices, links and 18M parameters; a peer lives 700 s
   churn80, churn128, churn256    so many peers that live 140 s
   thin       24 peers, 6 with uplinks of 30 Mbit/s; the period is that of the others
+  homes      16 peers with uplinks of 25 to 1,000 Mbit/s and steps of 1 to 2 s
   outbound   32 peers, 8 with open ports
 Keys:
   peers      their number; the shares of thin and outbound-only ones stay

@@ -1,0 +1,58 @@
+#include "fleet/link_gauge.hpp"
+
+#include <gtest/gtest.h>
+
+namespace moshpit {
+namespace {
+
+void measure(LinkGauge& gauge, int steps, float own, float usual, bool is_owner = true) {
+  for (int i = 0; i < steps; ++i)
+    gauge.step_ended({.own = {own, usual},
+                      .usual = {usual, usual},
+                      .is_owner = is_owner,
+                      .has_majority = true,
+                      .load = 1});
+}
+
+TEST(LinkGauge, NobodyIsFasterBecauseAllQueuesHaveDrained) {
+  LinkGauge gauge;
+  measure(gauge, 32, 0.9F, 0.9F);
+  measure(gauge, 20, 0.3F, 0.3F);
+  EXPECT_EQ(gauge.speed(), 1);
+  measure(gauge, 20, 0.1F, 0.3F);
+  EXPECT_NEAR(gauge.speed(), 3, 0.01);
+}
+
+TEST(LinkGauge, AnOwnerGivesUpItsChunksBeforeItSendsLess) {
+  LinkGauge gauge;
+  measure(gauge, 8, 1.5F, 0.3F);
+  EXPECT_EQ(gauge.speed(), 0.5);
+  measure(gauge, 8, 0.75F, 0.3F, false);
+  EXPECT_NEAR(gauge.share_to_send(), 0.8, 0.01);
+}
+
+TEST(LinkGauge, AListenerThatCannotKeepUpSetsThePace) {
+  LinkGauge gauge;
+  for (int i = 0; i < 8; ++i) {
+    EXPECT_FALSE(gauge.sets_the_pace());
+    gauge.listened({.own = {0, 1}, .usual = {0.02F, 0.05F}});
+  }
+  EXPECT_TRUE(gauge.sets_the_pace());
+}
+
+TEST(LinkGauge, AnUploadFromBeforeTheSiteWasKnownIsForgotten) {
+  LinkGauge gauge;
+  measure(gauge, 1, 0.3F, 0.3F);
+  for (int i = 0; i < 4; ++i) gauge.step_ended({.shares_its_link = true, .load = 1});
+  EXPECT_LT(gauge.sending(), 0.05);
+}
+
+TEST(LinkGauge, OneLuckyStepDoesNotShortenThePeriod) {
+  LinkGauge gauge;
+  measure(gauge, 16, 0.3F, 0.3F);
+  measure(gauge, 1, 0.2F, 0.2F);
+  EXPECT_NEAR(gauge.sending(), 0.3, 0.01);
+}
+
+}  // namespace
+}  // namespace moshpit
