@@ -92,6 +92,24 @@ TEST_F(TrainingWithAPartner, TheClosingStepsGetTheWorkOfALastAverageThatFailed) 
   EXPECT_NEAR(closing.values[0], 1, 0.02);
 }
 
+TEST_F(TrainingWithAPartner, WorkThatOnlyTheOthersHaveAveragedIsNotSentAgain) {
+  train();
+  const StepRequest sent = training.begin({});
+  StepOutcome outcome = outcome_of(sent, false);
+  Review review = *outcome.review;
+  review.counted = {true};
+  outcome.review = std::make_shared<const Review>(std::move(review));
+  training.end_turn(std::move(outcome), {});
+  training.hand_over_all({});
+  EXPECT_EQ(training.begin({}).submission->provenance.missed_samples, 0);
+
+  StepOutcome of_others = outcome_of(sent, true);
+  of_others.chunks = {ChunkOutcome::left_out};
+  training.end_turn(std::move(of_others), {});
+  training.exchange({});
+  EXPECT_NEAR(weights[0], 1, 1e-3);
+}
+
 // With their weight, its change of zero would shorten the other peers' last changes.
 TEST_F(TrainingWithAPartner, StepsThatWereNotPackedHaveNoWeightInTheLastAverage) {
   training.start();

@@ -27,6 +27,8 @@ Packed chunks_of(Packed sent, const StepOutcome& outcome, ChunkOutcome fate) {
   return sent;
 }
 
+bool was_counted(const Review& review) { return std::ranges::count(review.counted, true) > 0; }
+
 }  // namespace
 
 bool has_common_mean(const StepOutcome& outcome) {
@@ -214,8 +216,8 @@ void Turns::settle(StepOutcome outcome) {
     const double of_group = replaced_nothing(outcome) ? 0 : review.samples;
     lineage.settle(review, is_lone && can_take_own_work(step) ? step.order.samples : of_group);
     double& missed = parts_[step.fragment].missed_samples;
-    const bool has_missed =
-        keeps_work && !is_lone && (replaced_nothing(outcome) || review.has_listened);
+    const bool has_missed = keeps_work && !is_lone && !was_counted(review) &&
+                            (replaced_nothing(outcome) || review.has_listened);
     missed = has_missed ? missed + step.order.samples : 0;
     take_repair(step, review, keeps_work);
     is_lone ? take_own_work(step) : take_change(step, outcome);
@@ -237,6 +239,8 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   Part& part = parts_[step.fragment];
   OwnChange& change = local_.changes()[step.fragment];
   const bool has_state = replica_.lineage(step.fragment).standing() != Lineage::Standing::newcomer;
+  if (has_state && step.work && step.order.tempo && step.order.samples > 0 && was_counted(review))
+    return give_up_counted_work(step, review);
   if (!has_state || replaced_nothing(outcome)) return change.step_failed();
   // Work that a failed step has given back can come without weight, while this peer pauses.
   const bool had_weight = step.order.samples > 0;
@@ -263,6 +267,17 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);
   change.step_ended(replica_.anchor(step.fragment), std::move(taken),
                     is_merged ? part.rule.merge() : Merge(), review.mean);
+}
+
+// It comes back with the members' state, when this peer catches up.
+void Turns::give_up_counted_work(const Step& step, const Review& review) {
+  Packed taken = step.work.value_or(PackedWork()).change;
+  for (std::size_t i = 0; i < taken.chunks.size(); ++i) {
+    if (!review.counted[i]) taken.chunks[i] = {};
+  }
+  parts_[step.fragment].steps_begun = 0;
+  local_.changes()[step.fragment].step_ended(replica_.anchor(step.fragment), std::move(taken), {},
+                                             review.mean);
 }
 
 // The weights of a peer that has always been alone stay as they are, to the bit. So without a copy

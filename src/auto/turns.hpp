@@ -90,6 +90,7 @@ class Turns {
   Magnitude update_of_model(const Step& step);
   void note_strikes(const Step& step, std::uint32_t after);
   void take_change(const Step& step, const StepOutcome& outcome);
+  void give_up_counted_work(const Step& step, const Review& review);
   bool can_take_own_work(const Step& step) const;
   void take_own_work(const Step& step);
   void take_last_work(const Step& step, const StepOutcome& outcome);

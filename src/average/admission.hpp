@@ -29,6 +29,7 @@ class Admission final : public Reviewer {
   void group_formed(const Group* group, const Grid& grid, WeightedVector& vector) override;
   bool ruled(const Group& group, Ruling ruling, WeightedVector& vector) override;
   void exchanged(Values moments, Values buffers, Duration sending) override;
+  void missed_mean(std::vector<bool> counted) override { review_.counted = std::move(counted); }
   bool needs_group_again() const override { return group_for_state_.has_value(); }
   void round_ended(const RoundReport& report) override;
   void keep_mean(Packed mean) override { review_.mean = std::move(mean); }

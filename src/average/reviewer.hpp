@@ -23,6 +23,8 @@ class Reviewer {
   virtual bool ruled(const Group& group, Ruling ruling, WeightedVector& vector) = 0;
   // Beside the packed mean. The values are empty if they were not averaged. See Review::sending.
   virtual void exchanged(Values moments, Values buffers, Duration sending) = 0;
+  // In its place if the others have the mean, and this peer has not. See Review::counted.
+  virtual void missed_mean(std::vector<bool> counted) = 0;
   // Whether this group will also average a state, before any other step.
   virtual bool needs_group_again() const = 0;
   // After the last round of a packed vector. Chunks that no round has averaged are empty.

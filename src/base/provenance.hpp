@@ -61,7 +61,7 @@ struct Tempo {
 };
 
 // What a member of an auto run tells its group, so that sides that were apart can merge
-// (average/common_anchors.hpp).
+// (replica/common_anchors.hpp).
 struct AnchorNews {
   static constexpr std::size_t most_kept = 3;
 
@@ -145,6 +145,7 @@ struct Review {
   bool is_outside = false;    // this peer takes no part in the rounds
   bool is_too_old = false;    // its sponsor has not used its work
   double own_samples = 0;     // so many of this peer's have reached the fragment's anchor
+  std::vector<bool> counted;  // by chunk of a step that failed only here: the mean has its work
   std::optional<RunState> run_state;        // instead of rounds: what it has caught up with
   std::vector<FollowerWork> follower_work;  // for its next contributions
 };

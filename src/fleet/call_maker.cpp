@@ -1,6 +1,8 @@
 #include "fleet/call_maker.hpp"
 
 #include <algorithm>
+#include <cmath>
+#include <limits>
 #include <utility>
 
 #include "average/proximity.hpp"
@@ -67,8 +69,15 @@ void CallMaker::adopt_seats(const Lineup& lineup) {
 Ruling CallMaker::ruling_for(std::uint64_t step, std::span<Enrolment* const> attendees) const {
   std::vector<Bytes> notes;
   for (const Enrolment* one : attendees) notes.push_back(one->ready.note);
-  return ruling_on(provenances_in(notes, notes.size()),
-                   {averaged_at(plan_, step), plan_.outlier_factor}, 0);
+  std::vector<Provenance> members = provenances_in(notes, notes.size());
+  // Members refuse a ruling that is out of range, so one bad note would stop them all.
+  const double most = std::min<double>(plan_.weight_limit, std::numeric_limits<float>::max());
+  for (Provenance& one : members) {
+    one.weight = std::min(one.weight, most);
+    one.missed_samples = std::min(one.missed_samples, most);
+    one.anchors.kept.resize(std::min(one.anchors.kept.size(), AnchorNews::most_kept));
+  }
+  return ruling_on(std::move(members), {averaged_at(plan_, step), plan_.outlier_factor}, 0);
 }
 
 double CallMaker::bytes_a_bit(std::uint64_t step) const {
@@ -101,7 +110,9 @@ std::vector<double> CallMaker::shares_for(const StepCall& call, std::span<Enrolm
   }
   if (std::ranges::max(std::span(shares).first(call.attendees)) > 0) return shares;
   const std::size_t leader = list.find(self_).value_or(0);
-  shares[leader < call.attendees ? leader : 0] = 1;
+  const auto host = static_cast<std::size_t>(std::ranges::find_if(list.all(), &Contact::is_host) -
+                                             list.all().begin());
+  shares[leader < call.attendees ? leader : host < call.attendees ? host : 0] = 1;
   return shares;
 }
 

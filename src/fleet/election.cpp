@@ -132,6 +132,8 @@ void Election::hear(const PeerId& from, const Banner& theirs, Time now) {
 // A leader yields only to the rival's own word, because a member's may be outdated.
 void Election::compare(const PeerId& from, const Banner& theirs, Time now) {
   const bool is_better = rank_of(theirs) > rank_of(banner());
+  if (!is_better && heir_ && heir_->id == theirs.leader.id && from == heir_->id)
+    heir_.reset();  // or each would yield to the other
   if (!is_better) actions_.letters.push_back({{from}, banner()});
   if (role_ == Role::following) {
     if (is_better || theirs.unreached == leader_.id)

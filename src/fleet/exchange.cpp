@@ -165,7 +165,7 @@ void Exchange::excuse(const PeerId& peer, Time now) {
   const auto member = lineup_.members().find(peer);
   if (is_over() || !member) return;
   excused_.insert(peer);
-  lacks(peer);
+  if (!asked_.empty() && asked_.back() == peer) asks_again_ = Time::min();
   if (*member >= slices_.size()) return;
   if (as_owner_) as_owner_->excuse(*member, now);
   if (as_deputy_) as_deputy_->excuse(*member, now);
@@ -248,6 +248,13 @@ void Exchange::hear(const Seal& seal) {
   }
 }
 
+std::vector<bool> Exchange::counted() const {
+  std::vector<bool> chunks(seal_ && upload_ ? values_.change().count() : 0);
+  for (std::size_t i = 0; i < chunks.size(); ++i)
+    chunks[i] = !is_settled_[i] || results_[i].contributors[lineup_.self()];
+  return chunks;
+}
+
 void Exchange::tick(Time now) {
   if (is_over()) return;
   if (as_owner_) as_owner_->tick(now);
@@ -296,8 +303,9 @@ void Exchange::fetch_missing(Time now) {
   letters_.push_back({{*source}, std::move(fetch)});
 }
 
-void Exchange::lacks(const PeerId& peer) {
-  if (!asked_.empty() && asked_.back() == peer) asks_again_ = Time::min();
+void Exchange::overtaken(Time now) {
+  if (!seal_) return fail();
+  if (asked_.empty()) fetch_missing(now);
 }
 
 void Exchange::hear(const PeerId& from, const Fetch& fetch) {

@@ -38,8 +38,6 @@ class Exchange {
   void hear(const Seal& seal);
   // Nothing more will come from this peer.
   void excuse(const PeerId& peer, Time now);
-  // It cannot answer a fetch.
-  void lacks(const PeerId& peer);
   // A message of this member was still arriving then.
   void progress(std::uint16_t member, Time at);
   // Makes some of the means that are ready, but not so many that the links fall silent.
@@ -47,6 +45,8 @@ class Exchange {
   // Also gives up on stragglers. Due at deadline().
   void tick(Time now);
   Time deadline() const;
+  // A much later step is complete, so what this one lacks was lost with a link.
+  void overtaken(Time now);
   void fail() { has_failed_ = !is_complete(); }
   Letters take_letters() { return std::exchange(letters_, {}); }
 
@@ -65,6 +65,9 @@ class Exchange {
   std::vector<std::uint16_t> partners() const;
   // By chunk. Requires: is_complete().
   std::span<const ChunkTerm> results() const { return results_; }
+  // By chunk of the change: whether the sealed mean has this member's values. A result that has not
+  // come is taken to have them, because work must not count twice. Empty without a seal.
+  std::vector<bool> counted() const;
   Duration until_last_result() const { return last_result_ - began_; }
   // The members that have sent malformed values (R7).
   const std::set<PeerId>& refused() const { return refused_; }

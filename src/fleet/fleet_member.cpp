@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/codec_traits.hpp"
+#include "base/fragments.hpp"
 #include "fleet/fleet_service.hpp"
 #include "fleet/link_gauge.hpp"
 
@@ -15,6 +16,12 @@ namespace {
 constexpr Duration longest_wait_for_leader = std::chrono::minutes(3);
 // A member that has not caught up by then never will, unless the others wait for it.
 constexpr Duration longest_catching_up = std::chrono::seconds(2);
+
+// A leader holds all that it has sealed. A new one may lack an earlier step, and fail this one too.
+bool has_lasting_leader(const CalledStep& step, StepBook& book) {
+  const CalledStep* const earlier = book.find(step.lineup.call().step - most_steps_at_once);
+  return earlier != nullptr && earlier->lineup.leader() == step.lineup.leader();
+}
 
 }  // namespace
 
@@ -134,6 +141,7 @@ FleetMember::Start FleetMember::start_of(std::uint64_t step, WeightedVector& vec
 Task<RoundReport> FleetMember::exchange(Group group, WeightedVector& vector, Reviewer* reviewer) {
   const std::uint64_t number = group.time.step;
   CalledStep* step = service_->book().find(number);
+  const bool is_backlog = step == nullptr || step->is_over();
   for (; step != nullptr && !step->is_over(); step = service_->book().find(number)) {
     const Time deadline =
         std::max(step->called + step->exchange->until_last_result(), step->latest_contribution) +
@@ -143,9 +151,13 @@ Task<RoundReport> FleetMember::exchange(Group group, WeightedVector& vector, Rev
   }
   const Time now = network_.loop().this_instant();
   const bool is_of_use = number > fails_until_ || reviewer->needs_group_again();
+  if (step != nullptr &&
+      (is_of_use ? !step->exchange->is_complete() : has_lasting_leader(*step, service_->book())))
+    reviewer->missed_mean(step->exchange->counted());
   if (step == nullptr || !is_of_use) co_return failed_round(group, now);
   RoundReport report = step->report(now);
   if (step->exchange->is_complete()) {
+    if (!is_backlog && !step->lineup.attends()) gauge_->listened(step->measured(local_step_));
     StepVectors means = step->exchange->values().vectors_of(step->exchange->results());
     vector.packed = std::move(means.change);
     reviewer->exchanged(std::move(means.moments), std::move(means.buffers), measure(*step));

@@ -17,8 +17,7 @@ constexpr std::size_t successors_dialed = 2;
 // A timer that is later shows that this process has stood still. What came meanwhile is read first.
 constexpr Duration longest_timer_delay = std::chrono::milliseconds(20);
 
-// The smoothed one would include a member's freeze, and the shortest can be that of a handshake's
-// last message.
+// The smoothed one would include a member's freeze, and the shortest can be that of a handshake's last message.
 Duration round_trip_to(const PeerId& member, const Network& network) {
   return std::max(network.shortest_round_trip(member), network.usual_round_trip());
 }
@@ -159,6 +158,7 @@ std::optional<Contact> FleetService::as_member(const PeerId& peer) {
 }
 
 void FleetService::take(const PeerId& from, Join join) {
+  if (from != network_.id() && join.is_stepping) book_.stop_awaiting(from);
   if (const auto member = as_member(from))
     leader_->hear(*member, std::move(join), round_trip_to(from, network_), now());
 }
@@ -272,7 +272,7 @@ Time FleetService::lead() {
   const bool may_call = !election_.is_yielding() && !is_looking_around();
   leader_->tick({now(), clock_.newest_step_seen(), may_call, has_open_step});
   send(leader_->take_letters());
-  if (election_.is_yielding() && !has_open_step && own_mail_.empty())
+  if (election_.is_yielding() && (!has_open_step || leader_->is_gathering()) && own_mail_.empty())
     election_.yield(leader_->members(), now());
   if (may_call || leader_->is_gathering()) return leader_->deadline();
   return now() < looks_around_until_ ? looks_around_until_ : Time::max();

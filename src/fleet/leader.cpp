@@ -21,6 +21,8 @@ constexpr int round_trips_of_a_meeting = 8;
 // The work that misses a run's last steps is lost. A member may need minutes to get a state.
 constexpr Duration slack_of_last_steps = 5s;
 constexpr Duration time_for_a_state = 60s;
+// A member may notice a silent leader so much later than the others, and hold its last seal.
+constexpr Duration slack_of_gathering = 3s;
 // A peer that has stopped averaging gets no more results after both.
 constexpr Duration longest_listening = 60s;
 constexpr std::uint64_t periods_of_listening = 8;
@@ -38,7 +40,7 @@ Leader::Leader(const RunPlan& plan, const PeerId& self, double bulk_weight, Rand
   for (const Lineup& lineup : heritage_.latest) calls_.adopt_seats(lineup);
   called_ = heritage_.called;
   heritage_.linked.push_back(self);
-  gathering_.emplace(lags_, now, Duration{0}, slack_of_a_meeting);
+  gathering_.emplace(lags_, now, slack_of_gathering, 0s);
   for (std::uint32_t i = 0; i < heritage_.linked.size(); ++i)
     gathering_->expect(i, heritage_.linked[i] != self);
 }
@@ -79,6 +81,9 @@ void Leader::hear(const Contact& from, Join join, Duration round_trip, Time now)
 }
 
 void Leader::hear(const Contact& from, Ready ready, Duration round_trip, Time now) {
+  // A member that was dropped without its knowledge lacks the seals since then.
+  if (!has(from.id) && !gathering_ && members_.size() < fleet_limit)
+    letters_.push_back({{from.id}, welcome()});
   Enrolment* const member = enrol(from, round_trip, now);
   if (member == nullptr || ready.step < member->ready.step) return;
   const std::uint64_t step = ready.step;
@@ -87,7 +92,7 @@ void Leader::hear(const Contact& from, Ready ready, Duration round_trip, Time no
     return;
   }
   member->listens = true;
-  member->is_awaited = !ready.is_catching_up;
+  member->is_awaited = !ready.is_catching_up || (open_ && open_->needs_all);
   member->ready = std::move(ready);
   if (previous_ && step == previous_->step) previous_->notes.came(member->number, now);
   if (open_ && member->is_awaited) open_->notes.expect(member->number, member->has_seat);
@@ -163,6 +168,10 @@ void Leader::end_gathering() {
     seal.gone = gone_from(lineup);
     keep(std::move(seal));
   }
+  for (const Seal& seal : seals_) {
+    if (has_called() && seal.step <= heritage_.called + seals_kept)
+      called_ = std::max(called_, seal.step);
+  }
   heritage_ = {};
   gathering_.reset();
   letters_.push_back({members(), welcome()});
@@ -199,7 +208,19 @@ Time Leader::deadline() const {
     return one.second.has_seat && one.second.is_awaited && one.second.ready.step < open_->step;
   });
   return std::max({open_->notes.deadline(), open_->merges_at.value_or(Time::min()),
-                   lacks_owner ? all_sealed_at_ : Time::min()});
+                   lacks_owner ? all_sealed_at_ : Time::min(),
+                   lacks_host() ? open_->since + Stragglers::usual_timeout : Time::min()});
+}
+
+// Outbound-only members cannot reach each other.
+bool Leader::lacks_host() const {
+  bool is_one_awaited = false;
+  for (const auto& [id, member] : members_) {
+    if (!member.contact.is_host()) continue;
+    if (member.ready.step >= open_->step) return false;
+    is_one_awaited = is_one_awaited || member.is_awaited;
+  }
+  return is_one_awaited;
 }
 
 void Leader::open_next(const Outlook& outlook) {
@@ -208,11 +229,20 @@ void Leader::open_next(const Outlook& outlook) {
     if (member.ready.step > called_) step = std::min(step, member.ready.step);
   }
   if (step > outlook.newest_step) return;
+  const auto is_plain = [step](const auto& one) {
+    return one.second.ready.step == step && !one.second.ready.is_packed;
+  };
+  const bool needs_all = is_last(step) || std::ranges::any_of(members_, is_plain);
+  if (needs_all && !is_last(called_)) {
+    for (auto& [id, member] : members_) member.is_awaited = member.is_awaited || member.listens;
+  }
   const Duration extra = is_last(called_)                        ? time_for_a_state
-                         : is_last(step)                         ? slack_of_last_steps
+                         : needs_all                             ? slack_of_last_steps
                          : has_called() && step > repairs_until_ ? 0s
                                                                  : slack_of_a_meeting;
   open_ = {step,
+           outlook.now,
+           needs_all,
            {lags_, outlook.now, slack() + extra,
             step <= repairs_until_ ? time_for_a_state : Stragglers::usual_timeout}};
   // Owners have the busiest links, and a step without most of them would overload the others.

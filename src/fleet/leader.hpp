@@ -66,6 +66,8 @@ class Leader {
  private:
   struct OpenStep {
     std::uint64_t step = 0;
+    Time since{};
+    bool needs_all = false;  // late values would not count in a later step
     Stragglers notes;
     std::optional<Time> merges_at{};  // replicas differ, and the rest of a side is awaited
   };
@@ -77,6 +79,7 @@ class Leader {
   MemberSet gone_from(const Lineup& lineup) const;
   void end_gathering();
   void open_next(const Outlook& outlook);
+  bool lacks_host() const;
   void await_other_side(Time now);
   void close(Time now);
   std::vector<Enrolment*> listeners(Time now);

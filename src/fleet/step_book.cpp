@@ -81,11 +81,15 @@ bool StepBook::hear(const PeerId& leader, StepCall call) {
   if (std::exchange(call.roster, {}).base == 0) whole_after_ = number - 1;
   members_ = *members;
   latest_call_ = call.id;
+  // Its note may have waited at a frozen leader until this member had given the step up.
+  if (*self < call.attendees && has_all_chunks && !offers_.contains(number))
+    courier_.send({{leader}, Signal{Signal::Kind::lacks, number}});
   if (number <= released_ && leader != network_.id()) return true;
   const auto [step, is_new] = steps_.try_emplace(
       number, CalledStep{{std::move(call), members_, *self, leader}, *std::move(ruling), now()});
   fragments_[fragment].lineup.reset();
   if (is_new && has_all_chunks) begin_exchange(step->second);
+  lost_.clear();
   if (members_.size() == 1) fragments_[fragment].memory.residuals.clear();
   forget_old();
   return true;
@@ -110,6 +114,9 @@ void StepBook::begin_exchange(CalledStep& step) {
   send_letters(step);
   for (const EarlyPart& early : early_) {
     if (early.part.step == number) take(step, early.from, early.part, early.bytes);
+  }
+  for (const PeerId& peer : lost_) {
+    if (!network_.connected(peer)) step.exchange->excuse(peer, now());
   }
 }
 
@@ -166,7 +173,7 @@ void StepBook::hear(const PeerId& from, const Fetch& fetch) {
 void StepBook::hear(const PeerId& from, const Signal& signal) {
   CalledStep* const step = find(signal.step);
   Exchange* const exchange = step != nullptr && step->exchange ? &*step->exchange : nullptr;
-  if (signal.kind == Signal::Kind::lacks && exchange != nullptr) exchange->lacks(from);
+  if (signal.kind == Signal::Kind::lacks && exchange != nullptr) exchange->excuse(from, now());
   if (signal.kind == Signal::Kind::uploads) uploads_[{signal.step, from}] = now();
   if (uploads_.size() > fleet_limit) uploads_.erase(uploads_.begin());
   if (signal.kind != Signal::Kind::receipt) return;
@@ -192,16 +199,31 @@ void StepBook::hear(const PeerId& leader, const Welcome& welcome) {
 
 void StepBook::excuse(const PeerId& peer) {
   heard_.take(peer);
+  if (members_.find(peer)) lost_.insert(peer);
   for (auto& [number, step] : steps_) {
     if (step.exchange) step.exchange->excuse(peer, now());
   }
 }
 
+void StepBook::stop_awaiting(const PeerId& peer) {
+  for (auto& [number, step] : steps_) {
+    if (step.exchange && step.lineup.leader() == network_.id()) step.exchange->excuse(peer, now());
+  }
+}
+
 // On a slow link, one part can take longer than a wait.
 Time StepBook::tick() {
+  const auto complete = std::find_if(steps_.rbegin(), steps_.rend(), [](const auto& one) {
+    return one.second.exchange && one.second.exchange->is_complete();
+  });
   Time next = Time::max();
   for (auto& [number, step] : steps_) {
     if (step.is_over()) continue;
+    if (complete != steps_.rend() && complete->first > number + 2 * seals_told &&
+        step.lineup.leader() != network_.id()) {
+      step.exchange->overtaken(now());
+      send_letters(step);
+    }
     if (step.exchange->deadline() <= now()) {
       for (const std::uint16_t partner : step.exchange->partners()) {
         const PeerId& peer = step.lineup.members()[partner].id;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "fleet/called_step.hpp"
@@ -32,6 +33,8 @@ class StepBook {
   // The steps of other leaders that it does not seal have failed.
   void hear(const PeerId& leader, const Welcome& welcome);
   void excuse(const PeerId& peer);
+  // The peer has joined anew, so it may not have taken the calls of the open steps.
+  void stop_awaiting(const PeerId& peer);
   // Returns when it is due again.
   Time tick();
   // This member needs no step up to this one any more. Others may still fetch from them.
@@ -84,6 +87,7 @@ class StepBook {
   std::map<std::uint64_t, CalledStep> steps_;
   std::map<std::pair<std::uint64_t, PeerId>, Time> uploads_;  // that it is timing, by step
   FlatMap<PeerId, Time> heard_;                               // each sender's latest part
+  std::set<PeerId> lost_;  // members, since the latest call; the next one may still list them
   std::vector<EarlyPart> early_;
   std::size_t early_bytes_ = 0;
   std::uint64_t released_ = 0;
