@@ -27,6 +27,8 @@ constexpr double much_of_a_batch = 0.125;
 // Who lost its last link without a farewell believes for so long that the others are still there.
 constexpr Duration line_is_awaited = 60s;
 
+constexpr std::size_t small_fleet = 8;
+
 // A shorter wait is over before anybody reads about it.
 constexpr Duration worth_explaining = 1s;
 // A peer that waits has no other news, and that is when an operator looks.
@@ -333,7 +335,14 @@ bool MemberProgress::is_behind(const Standing& standing, std::uint64_t step) con
   return !progress.left && progress.step < step && standing.member.id != network_.id();
 }
 
+// Each holder sends all records, which would fill a slow link for seconds. So a member of a larger
+// fleet first asks a few, and knows from its steps whether anybody is missing.
 Task<std::vector<MemberStatus>> MemberProgress::members() {
+  const std::size_t fleet = averager_.has_fleet() ? averager_.fleet().size() : 0;
+  if (fleet > small_fleet) {
+    const auto most = co_await standings_.most(places());
+    if (auto present = those_present(most); present.size() >= fleet) co_return present;
+  }
   const auto standings = co_await standings_.all(places());
   co_return those_present(standings);
 }

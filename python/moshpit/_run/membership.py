@@ -39,6 +39,7 @@ from moshpit._step.relay import Relay
 from moshpit._step.stepped_model import SteppedModel
 from moshpit.shared_folder import SharedFolder
 
+_RECORD_DELAY = 3.0  # seconds until the DHT shows that a peer has joined, or has begun to train
 _SEEDS = 2**30  # with the rank added, still a seed that NumPy takes
 
 
@@ -162,8 +163,11 @@ class Membership:
     def download_loop(self, timeout: float) -> Optional[bytes]:
         """Returns another peer's LoopState, or None if no peer sends one."""
         assert self._monitor is not None
+        deadline = time.monotonic() + min(timeout, _RECORD_DELAY)
         self._monitor.look_up_members()
-        donors = self._monitor.training_peers()
+        while not (donors := self._monitor.training_peers()) and time.monotonic() < deadline:
+            time.sleep(0.1)
+            self._monitor.look_up_members()
         return interruptibly(lambda: _download_extras(self.peer, donors, timeout))
 
     def step(self, samples: float, watch: BatchWatch, compares_batches: bool) -> None:

@@ -91,8 +91,9 @@ class Monitor:
     def look_up_members(self) -> None:
         peer = self._peer()
         members = {one.id: one for one in peer.members()} if peer else {}
-        if self._id not in members:  # the lookup failed, or this peer has published nothing yet
+        if peer is None or self._id not in members:  # it failed, or this peer has published nothing
             return
+        present = {*members, *peer.snapshot().connected}  # a lookup on a full link misses records
         with self._lock:
             for sentence in _odd_setups(list(members.values())):
                 if sentence not in self._odd_setups:
@@ -104,7 +105,7 @@ class Monitor:
                 if member.step > self._lost_at.get(member.id, -1):
                     self._add(member.id, member)
             for gone in [one for one, status in self._others.items()
-                         if status and one not in members]:
+                         if status and one not in present]:
                 del self._others[gone]
                 logger.info("Peer %s left, %s.", gone[:8], self._count())
 
