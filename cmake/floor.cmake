@@ -99,7 +99,7 @@ function(moshpit_floor name)
 endfunction()
 
 # moshpit_test(name SOURCES ... LINKS ... [STAGE stage]): one GoogleTest program, registered with ctest. All but those of the loop,
-# the simulated world and swarms that say so run in one thread, where TSan has nothing to find.
+# the simulated world, auto mode's threads and swarms that say so run in one thread, where TSan has nothing to find.
 function(moshpit_test name)
   cmake_parse_arguments(TEST "" "STAGE" "SOURCES;LINKS" STAGE core ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
@@ -114,7 +114,7 @@ function(moshpit_test name)
   if(MOSHPIT_SANITIZE STREQUAL "thread")
     if(name STREQUAL "swarm_test")
       set(selection --gtest_filter=*.ThreadsChangeNothing)
-    elseif(NOT name MATCHES "^(loop|sim)_test$")
+    elseif(NOT name MATCHES "^(loop|sim|auto_threads)_test$")
       set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL TRUE)
       return()
     endif()

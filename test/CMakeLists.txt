@@ -4,6 +4,8 @@
 moshpit_test(coroutine_hazard_test SOURCES coroutine_hazard/coroutine_hazard_test.cpp
              LINKS moshpit_loop)
 
+moshpit_test(auto_threads_test SOURCES threads/auto_threads_test.cpp LINKS moshpit_train)
+
 # Stands between the peers of wide_area/wide_area.py, which needs root and is no test.
 add_executable(wide_area_router wide_area/router.cpp)
 target_link_libraries(wide_area_router PRIVATE moshpit_base)
