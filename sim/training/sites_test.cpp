@@ -174,6 +174,32 @@ TEST_F(SitesTest, ASiteThatJoinsLaterBecomesAMember) {
   EXPECT_NEAR(share_of_last(before), 1, 0.2);
 }
 
+TEST_F(SitesTest, ASiteFetchesTheModelOverItsLinkOnce) {
+  start({0, 0, 0, 0, 1, 1, 1, 1}, 2e6);
+  for (const std::size_t peer : {4, 5, 6, 7}) fleet->world().host(peer).crash();
+  fleet->run_for(25s);
+  double copies = 0;
+  fleet->world().on_delivery([&](Time, const Host& from, const Host& to, ByteView frame) {
+    fp32_values = 0;
+    if (site_of(from) != site_of(to)) count(from, to, frame);
+    copies += static_cast<double>(fp32_values) / TallyModel::size;
+  });
+  for (const std::size_t peer : {4, 5, 6, 7}) {
+    fleet->replace(peer, 0);
+    fleet->run_for(500ms);
+  }
+  fleet->run_for(30s);
+  EXPECT_EQ(group, 8U);
+  EXPECT_GE(copies, 1);
+  EXPECT_LT(copies, 1.25);
+
+  copies = 0;
+  fleet->replace(7, 0);
+  fleet->run_for(10s);
+  EXPECT_EQ(group, 8U);
+  EXPECT_LT(copies, 0.25) << "its site has the model";
+}
+
 TEST_F(SitesTest, NewcomersToALonePeerDownloadTheModelOnce) {
   start({0, 1, 2, 3, 4, 5, 6, 7});
   for (std::size_t peer = 1; peer < 8; ++peer) fleet->world().host(peer).crash();

@@ -85,10 +85,10 @@ void Proximity::failed(const Probe& probe, Time now) {
 }
 
 // The distance of a peer that has not come to the largest probe is only a lower bound.
-std::optional<Duration> Proximity::radius() const {
+std::optional<Duration> Proximity::radius(int tries) const {
   std::vector<Distance> known;
   for (const auto& [peer, one] : peers_) {
-    if (is_linked(one) && one.tries >= least_tries) known.push_back(one);
+    if (is_linked(one) && one.tries >= tries) known.push_back(one);
   }
   std::ranges::stable_sort(known, {}, &Distance::least);
   for (std::size_t i = 0; i + 1 < known.size() && known[i].stage + 1 == probe_sizes.size(); ++i) {
@@ -98,11 +98,13 @@ std::optional<Duration> Proximity::radius() const {
   return std::nullopt;
 }
 
-std::vector<PeerId> Proximity::neighbors() const {
-  const std::optional<Duration> limit = radius();
+std::vector<PeerId> Proximity::neighbors() const { return neighbors_after(least_tries); }
+
+std::vector<PeerId> Proximity::neighbors_after(int tries) const {
+  const std::optional<Duration> limit = radius(tries);
   std::vector<PeerId> near;
   for (const auto& [peer, one] : peers_) {
-    const bool is_close = limit && one.tries >= least_tries && one.least <= *limit;
+    const bool is_close = limit && one.tries >= tries && one.least <= *limit;
     const bool are_named = name_ != 0 && one.name != 0;
     if (is_linked(one) && (are_named ? one.name == name_ : is_close)) near.push_back(peer);
   }

@@ -49,6 +49,8 @@ class Proximity {
   void failed(const Probe& probe, Time now);
 
   std::vector<PeerId> neighbors() const;
+  // By the first answers, for a choice that cannot wait and may be wrong.
+  std::vector<PeerId> likely_neighbors() const { return neighbors_after(1); }
   // Whether a peer that answers has had too few tries, so that neighbors() may be incomplete.
   bool is_measuring() const;
   // Of the connected trainers and this one. 0 if it has no neighbor.
@@ -68,7 +70,8 @@ class Proximity {
 
   bool is_linked(const Distance& one) const { return one.linked_at == seen_at_; }
   Distance& end(const Probe& probe);
-  std::optional<Duration> radius() const;
+  std::optional<Duration> radius(int tries) const;
+  std::vector<PeerId> neighbors_after(int tries) const;
 
   std::uint32_t name_;
   std::size_t largest_probe_;

@@ -27,6 +27,8 @@ struct ReplicaQuestion {
     head,    // with the member's fingerprints at `step`, if it still has them
     follow,  // the asker has anchors with `fingerprints`, and wants the member as its sponsor
     submit,  // it has swapped all pieces of fragment `index`, with this `update` and `samples`
+             // Likewise. A peer that is downloading says how many pieces it has, in four bytes.
+    progress,
     // On Protocol::pieces. The answer is a PieceUpdate.
     fetch,  // piece `index`, which the asker has as of `step`, or not at all
     swap,   // a follower's `changes` to piece `index`, if any, for that of the run

@@ -2,7 +2,7 @@
 // exit code is 1 unless each larger fleet reaches the final loss of the smallest one sooner; the
 // third may be level with the second.
 //   check_scaling SEED STEPS [PEERS PEERS PEERS] [--slow-links] [--wide]
-// With --wide, the model has a chunk for each member of a group of 64, which is the default size.
+// With --wide, the model has a chunk for each of 64 peers.
 // The loss is that of the weights that four of the peers train with, not of a mean of all peers. It
 // swings by a third from second to second, so each figure is the mean of the last five seconds.
 #include <algorithm>

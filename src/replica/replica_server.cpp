@@ -1,4 +1,4 @@
-#include "transfer/replica_server.hpp"
+#include "replica/replica_server.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +12,13 @@ constexpr Duration visitor_is_kept = std::chrono::minutes(5);
 // A peer that catches up repeats its question many times a second.
 constexpr Duration request_stands = std::chrono::seconds(2);
 constexpr Duration between_looks_for_piece = std::chrono::milliseconds(20);
+
+Bytes progress_of(const Replay* replay) {
+  Bytes answer;
+  if (const auto pieces = replay != nullptr ? replay->pieces_downloaded() : std::nullopt)
+    append_little_endian(answer, *pieces);
+  return answer;
+}
 
 }  // namespace
 
@@ -57,6 +64,11 @@ ReplicaHead ReplicaServer::head(std::optional<std::uint64_t> step) const {
   ReplicaHead own = log_.head(step, network_.loop().now());
   own.period = seconds(cadence_.period);
   own.local_step = seconds(cadence_.local_step);
+  // A member that has just caught up has logged its backlog at once.
+  const double logged_time =
+      own.period * static_cast<double>(own.logged_steps) / layout_.plan().fragments;
+  if (logged_time > 0)
+    own.logged_rate = std::min(own.logged_rate, static_cast<double>(log_.bytes()) / logged_time);
   return own;
 }
 
@@ -91,6 +103,7 @@ Task<Bytes> ReplicaServer::answer(Contact from, Bytes question) {
     auto piece = co_await passed_on(asked->index);
     co_return std::move(piece);
   }
+  if (asked && asked->kind == Kind::progress) co_return progress_of(own_replay_());
   if (!asked || !log_.has_replica()) co_return Bytes();
   if (asked->kind != Kind::head) visitors_[from.id] = network_.loop().now();
   if (asked->kind != Kind::swap && asked->kind != Kind::submit) {

@@ -1,4 +1,4 @@
-#include "peer/attendance_driver.hpp"
+#include "replica/attendance_driver.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -122,6 +122,10 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
     attendance_.closing_step_ended(now());
     return stop_serving();
   }
+  // The members share out the results for those who replay them.
+  if (!report.rounds.back().members.empty())
+    review.sending +=
+        review.sending * server_.fetching() / std::ssize(report.rounds.back().members);
   const double period = steps_for_links(review.provenance.tempo->costs);
   if (is_site_worth(period) || is_lone_machine_worth(report, period) || server_.fetching() > 0)
     averager_.fleet().excuse_link();
@@ -208,7 +212,8 @@ void AttendanceDriver::stand_aside() {
 Task<std::optional<RunState>> AttendanceDriver::replay() {
   Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), position_,
                       reunion_.can_merge()};
-  Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start));
+  Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start),
+                                         [this] { return sites_.proximity().likely_neighbors(); });
   std::optional<RunState> state;
   const bool is_near = co_await come_near(replayer);
   if (is_near) {

@@ -1,4 +1,4 @@
-#include "transfer/replay.hpp"
+#include "replica/replay.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -70,7 +70,7 @@ void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now)
     *began_ +=
         now - std::ranges::max_element(heard_, {}, &decltype(heard_)::value_type::second)->second;
   }
-  donors_[peer] = head->step;
+  donors_[peer] = {head->step - std::min(head->step, head->logged_steps), head->step};
   heard_[peer] = now;
   crowds_ += std::max(head->fetching, 1U);
   ++heads_;
@@ -131,12 +131,41 @@ std::vector<std::uint32_t> Replay::wanted() const {
   return all;
 }
 
+bool Replay::is_neighbor(const PeerId& peer) const {
+  return std::ranges::count(neighbors_, peer) > 0;
+}
+
+// A neighbor that has caught up itself lacks the older results.
+bool Replay::has_donor_in_site() const {
+  return !can_merge_ &&
+         std::ranges::any_of(donors_, [this](const auto& one) { return is_neighbor(one.first); });
+}
+
+std::optional<std::uint32_t> Replay::pieces_downloaded() const {
+  if (!has_donor() || can_merge_) return std::nullopt;
+  return static_cast<std::uint32_t>(
+      std::ranges::count_if(pieces_, [](const Piece& piece) { return piece.step.has_value(); }));
+}
+
+// The wait outlasts the neighbor's download, because it serves only after its first step.
+void Replay::hear_of_neighbor(std::uint32_t pieces, bool wins_tie, Time now) {
+  const auto own = pieces_downloaded();
+  if (!own || is_near() || pieces + (wins_tie ? 1 : 0) <= *own) return;
+  waits_until_ = now + (pieces < pieces_.size() ? least_trial / 4 : longest_wait({}));
+}
+
 std::optional<PeerId> Replay::donor_for(std::uint32_t piece) {
   const bool any_will_do = !pieces_[piece].step || pieces_[piece].is_in_base;
+  const bool stays_in_site = has_donor_in_site();
+  const auto cost_of = [&](const PeerId& donor) {
+    const bool sends_values = pieces_[piece].step && *pieces_[piece].step < donors_[donor].begin;
+    return std::pair(sends_values, awaited_from_[donor]);
+  };
   std::optional<PeerId> best;
-  for (const auto& [donor, step] : donors_) {
-    if (!any_will_do && periods_behind(piece, step) == 0) continue;
-    if (!best || awaited_from_[donor] < awaited_from_[*best]) best = donor;
+  for (const auto& [donor, log] : donors_) {
+    if (stays_in_site && !is_neighbor(donor)) continue;
+    if (!any_will_do && periods_behind(piece, log.end) == 0) continue;
+    if (!best || cost_of(donor) < cost_of(*best)) best = donor;
   }
   return best;
 }
@@ -144,6 +173,12 @@ std::optional<PeerId> Replay::donor_for(std::uint32_t piece) {
 // The window keeps the link busy, but its queue short.
 std::vector<std::pair<PeerId, ReplicaQuestion>> Replay::questions(Duration round_trip, Time now) {
   if (!began_ || donors_.empty()) return {};
+  if (waits_for_neighbor(now)) {
+    began_ = now;  // its rate is measured anew
+    received_ = 0;
+    asks_for_longer_period_ = false;
+    return {};
+  }
   const std::size_t usual = layout_.pieces()[layout_.pieces_of(0).begin].range.size();
   const auto least = static_cast<double>(usual * sizeof(float));
   const double rate = static_cast<double>(received_) / seconds(now - *began_ + Duration{1});
@@ -204,7 +239,7 @@ std::optional<PieceUpdate> Replay::piece(std::uint32_t index) const {
 }
 
 bool Replay::waits_for_donor(Time now) const {
-  return began_ && !can_merge_ && now > *began_ + least_trial / 4;
+  return began_ && !can_merge_ && (now > *began_ + least_trial / 4 || now < waits_until_);
 }
 
 bool Replay::is_near() const {
@@ -272,7 +307,7 @@ DownloadProgress Replay::progress(Time now) const {
   for (std::size_t i = 0; i < pieces_.size(); ++i) {
     if (pieces_[i].step) progress.bytes += layout_.pieces()[i].range.size() * sizeof(float);
   }
-  for (const auto& [donor, step] : donors_) progress.donors.push_back(donor);
+  for (const auto& [donor, log] : donors_) progress.donors.push_back(donor);
   if (began_ && progress.bytes > 0) {
     const auto left = static_cast<double>(progress.bytes_total - progress.bytes);
     progress.remaining =

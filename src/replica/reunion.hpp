@@ -1,5 +1,5 @@
 // Reunion: keeps a member's former anchors through its steps, and merges them with those of peers
-// that were apart. average/common_anchors.hpp decides. One thread: the loop's.
+// that were apart. replica/common_anchors.hpp decides. One thread: the loop's.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +11,8 @@
 
 #include "average/admission.hpp"
 #include "average/averager.hpp"
-#include "average/common_anchors.hpp"
 #include "loop/task_group.hpp"
+#include "replica/common_anchors.hpp"
 #include "transfer/donor.hpp"
 
 namespace moshpit {

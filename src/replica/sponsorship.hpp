@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "transfer/replica_layout.hpp"
+#include "replica/replica_layout.hpp"
 
 namespace moshpit {
 

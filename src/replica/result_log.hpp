@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/packed.hpp"
-#include "transfer/replica_layout.hpp"
+#include "replica/replica_layout.hpp"
 
 namespace moshpit {
 

@@ -1,4 +1,4 @@
-#include "peer/attendance.hpp"
+#include "replica/attendance.hpp"
 
 #include <chrono>
 #include <cstddef>

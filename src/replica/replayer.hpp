@@ -2,14 +2,15 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <set>
 #include <vector>
 
 #include "loop/event.hpp"
 #include "loop/task_group.hpp"
 #include "net/network.hpp"
+#include "replica/replay.hpp"
 #include "transfer/referrals.hpp"
-#include "transfer/replay.hpp"
 
 namespace moshpit {
 
@@ -20,7 +21,9 @@ Task<Bytes> ask_member(Network& network, PeerId member, ReplicaQuestion question
 
 class Replayer {
  public:
-  Replayer(Network& network, const ReplicaLayout& layout, Replay::Start start);
+  // `neighbors`: as in Replay.
+  Replayer(Network& network, const ReplicaLayout& layout, Replay::Start start,
+           std::function<std::vector<PeerId>()> neighbors);
 
   // Whether the replay has a donor, or finds one within a short time.
   Task<bool> find_donor();
@@ -31,12 +34,15 @@ class Replayer {
 
  private:
   Task<> poll(PeerId member);
+  Task<> compare_with(PeerId neighbor);
   Task<> fetch_results(PeerId donor, ReplicaQuestion question);
   Task<> fetch_whole(PeerId donor, ReplicaQuestion question);
+  void look_at_site();
   void go_on();
 
   Network& network_;
   Replay replay_;
+  std::function<std::vector<PeerId>()> neighbors_;
   PieceFetcher fetcher_{network_, Protocol::pieces};
   std::set<PeerId> polled_;
   std::set<PeerId> unheard_;

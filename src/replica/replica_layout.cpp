@@ -1,4 +1,4 @@
-#include "transfer/replica_layout.hpp"
+#include "replica/replica_layout.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "net/network.hpp"
+#include "replica/replay.hpp"
+#include "replica/result_log.hpp"
+#include "replica/sponsorship.hpp"
 #include "transfer/referrals.hpp"
-#include "transfer/replay.hpp"
-#include "transfer/result_log.hpp"
-#include "transfer/sponsorship.hpp"
 
 namespace moshpit {
 

@@ -18,7 +18,7 @@
 #include <optional>
 
 #include "moshpit/peer.hpp"
-#include "peer/footing.hpp"
+#include "replica/footing.hpp"
 
 namespace moshpit {
 

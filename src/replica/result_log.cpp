@@ -1,4 +1,4 @@
-#include "transfer/result_log.hpp"
+#include "replica/result_log.hpp"
 
 #include <algorithm>
 #include <utility>

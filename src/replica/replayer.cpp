@@ -1,4 +1,4 @@
-#include "transfer/replayer.hpp"
+#include "replica/replayer.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -34,9 +34,11 @@ Task<Bytes> ask_member(Network& network, PeerId member, ReplicaQuestion question
   co_return answer ? *std::move(answer) : Bytes();
 }
 
-Replayer::Replayer(Network& network, const ReplicaLayout& layout, Replay::Start start)
+Replayer::Replayer(Network& network, const ReplicaLayout& layout, Replay::Start start,
+                   std::function<std::vector<PeerId>()> neighbors)
     : network_(network),
       replay_(layout, std::move(start)),
+      neighbors_(std::move(neighbors)),
       news_(network.loop()),
       tasks_(network.loop()) {}
 
@@ -45,12 +47,21 @@ Task<bool> Replayer::find_donor() {
   Time deadline = loop.now();
   for (const Contact& member : members_to_ask(network_)) {
     deadline = std::max(deadline, loop.now() + network_.patience(member.id));
-    if (polled_.size() == most_members_asked) continue;
+    if (polled_.size() >= most_members_asked) continue;
     if (polled_.insert(member.id).second) tasks_.spawn(poll(member.id));
   }
+  look_at_site();
   unheard_ = polled_;
   while (!replay_.has_donor() && !unheard_.empty() && loop.now() < deadline) co_await await_news();
   co_return replay_.has_donor();
+}
+
+void Replayer::look_at_site() {
+  std::vector<PeerId> neighbors = neighbors_();
+  for (const PeerId& neighbor : neighbors) {
+    if (polled_.insert(neighbor).second) tasks_.spawn(poll(neighbor));
+  }
+  replay_.set_neighbors(std::move(neighbors));
 }
 
 Task<> Replayer::await_news() {
@@ -66,10 +77,19 @@ Task<> Replayer::poll(PeerId member) {
     replay_.hear(member, decode_replica_head(answer), network_.loop().now());
     unheard_.erase(member);
     go_on();
+    if (answer.empty() && replay_.is_neighbor(member)) co_await compare_with(member);
     co_await network_.loop().sleep_for(between_polls);
   }
   replay_.hear(member, std::nullopt, network_.loop().now());
   polled_.erase(member);
+}
+
+Task<> Replayer::compare_with(PeerId neighbor) {
+  const ReplicaQuestion question{ReplicaQuestion::Kind::progress};
+  const Bytes answer = co_await ask_member(network_, neighbor, question);
+  if (answer.size() != sizeof(std::uint32_t)) co_return;
+  replay_.hear_of_neighbor(read_little_endian<std::uint32_t>(answer), neighbor < network_.id(),
+                           network_.loop().now());
 }
 
 Task<> Replayer::fetch_results(PeerId donor, ReplicaQuestion question) {
@@ -79,10 +99,11 @@ Task<> Replayer::fetch_results(PeerId donor, ReplicaQuestion question) {
 }
 
 Task<> Replayer::fetch_whole(PeerId donor, ReplicaQuestion question) {
+  question.insists = replay_.is_neighbor(donor);  // a chain might leave the site
   PieceFetcher::Request request{network_.contact_of(donor).value_or(Contact{donor, {}}),
                                 network_.loop().now() + longest_answer};
   request.question = [question](bool insists) mutable {
-    question.insists = insists;
+    question.insists = question.insists || insists;
     return encode(question);
   };
   request.take_passed_on = [this, donor, question](const Bytes& piece) {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "average/averager.hpp"
-#include "average/common_anchors.hpp"
+#include "replica/common_anchors.hpp"
 
 namespace moshpit {
 

@@ -9,12 +9,12 @@
 #include "average/admission.hpp"
 #include "average/averager.hpp"
 #include "average/site_finder.hpp"
-#include "peer/attendance.hpp"
 #include "peer/member_progress.hpp"
-#include "peer/reunion.hpp"
-#include "transfer/follower.hpp"
-#include "transfer/replayer.hpp"
-#include "transfer/replica_server.hpp"
+#include "replica/attendance.hpp"
+#include "replica/follower.hpp"
+#include "replica/replayer.hpp"
+#include "replica/replica_server.hpp"
+#include "replica/reunion.hpp"
 
 namespace moshpit {
 

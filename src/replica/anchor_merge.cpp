@@ -1,4 +1,4 @@
-#include "average/anchor_merge.hpp"
+#include "replica/anchor_merge.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -8,7 +8,7 @@
 
 #include "base/shared_draft.hpp"
 #include "net/network.hpp"
-#include "transfer/replica_layout.hpp"
+#include "replica/replica_layout.hpp"
 
 namespace moshpit {
 

@@ -1,4 +1,4 @@
-#include "transfer/sponsorship.hpp"
+#include "replica/sponsorship.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "transfer/follower.hpp"
+#include "replica/follower.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "loop/task_group.hpp"
-#include "transfer/replayer.hpp"
+#include "replica/replayer.hpp"
 
 namespace moshpit {
 namespace {

@@ -1,4 +1,4 @@
-#include "peer/reunion.hpp"
+#include "replica/reunion.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -7,9 +7,9 @@
 #include <string>
 #include <utility>
 
-#include "average/anchor_merge.hpp"
 #include "base/norms.hpp"
 #include "base/tensor_starts.hpp"
+#include "replica/anchor_merge.hpp"
 
 namespace moshpit {
 namespace {

@@ -1,4 +1,4 @@
-#include "average/common_anchors.hpp"
+#include "replica/common_anchors.hpp"
 
 #include <chrono>
 #include <gtest/gtest.h>

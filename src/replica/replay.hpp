@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/shared_draft.hpp"
-#include "transfer/replica_layout.hpp"
+#include "replica/replica_layout.hpp"
 
 namespace moshpit {
 
@@ -30,6 +30,13 @@ class Replay {
   ReplicaQuestion head_question(Time now) const;
   // Nothing if the peer has refused, or is gone.
   void hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now);
+  // A site downloads over its link once. The peer that is furthest goes on, and the others wait
+  // until it can be their donor.
+  void set_neighbors(std::vector<PeerId> neighbors) { neighbors_ = std::move(neighbors); }
+  bool is_neighbor(const PeerId& peer) const;
+  // Nothing unless it has a donor, and needs more than results.
+  std::optional<std::uint32_t> pieces_downloaded() const;
+  void hear_of_neighbor(std::uint32_t pieces, bool wins_tie, Time now);
   std::vector<std::pair<PeerId, ReplicaQuestion>> questions(Duration round_trip, Time now);
   void answered(const PeerId& donor, const ReplicaQuestion& question, ByteView answer);
   // The same for the answer of another late peer. False, and to no effect, unless it has values.
@@ -68,6 +75,8 @@ class Replay {
     PeerId asked{};
   };
 
+  bool has_donor_in_site() const;
+  bool waits_for_neighbor(Time now) const { return now < waits_until_ && !has_donor_in_site(); }
   bool is_better_merged(const ReplicaHead& head) const;
   double usual_crowd() const { return heads_ > 0 ? crowds_ / heads_ : 1; }
   bool has_received_too_much() const;
@@ -83,7 +92,9 @@ class Replay {
   Start start_;
   std::vector<Piece> pieces_;
   SharedDraft values_;
-  std::map<PeerId, std::uint64_t> donors_;  // and their steps
+  std::map<PeerId, Range> donors_;  // and the steps from and to which their logs lead
+  std::vector<PeerId> neighbors_;
+  Time waits_until_ = Time::min();
   std::map<PeerId, std::size_t> awaited_from_;
   std::map<PeerId, Time> heard_;
   std::size_t awaited_ = 0;  // bytes
