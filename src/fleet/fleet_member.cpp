@@ -23,6 +23,10 @@ bool has_lasting_leader(const CalledStep& step, StepBook& book) {
   return earlier != nullptr && earlier->lineup.leader() == step.lineup.leader();
 }
 
+Time latest_news_of(const CalledStep& step) {
+  return std::max(step.called + step.exchange->until_last_result(), step.latest_contribution);
+}
+
 }  // namespace
 
 FleetMember::FleetMember(Network& network, Directory& directory, Matchmaking& clock,
@@ -143,9 +147,7 @@ Task<RoundReport> FleetMember::exchange(Group group, WeightedVector& vector, Rev
   CalledStep* step = service_->book().find(number);
   const bool is_backlog = step == nullptr || step->is_over();
   for (; step != nullptr && !step->is_over(); step = service_->book().find(number)) {
-    const Time deadline =
-        std::max(step->called + step->exchange->until_last_result(), step->latest_contribution) +
-        longest_wait_for_leader;
+    const Time deadline = latest_news_of(*step) + longest_wait_for_leader;
     if (network_.loop().now() >= deadline) step->exchange->fail();
     co_await service_->news().wait_until(deadline);
   }

@@ -17,7 +17,8 @@ constexpr std::size_t successors_dialed = 2;
 // A timer that is later shows that this process has stood still. What came meanwhile is read first.
 constexpr Duration longest_timer_delay = std::chrono::milliseconds(20);
 
-// The smoothed one would include a member's freeze, and the shortest can be that of a handshake's last message.
+// The smoothed one would include a member's freeze, and the shortest can be that of a handshake's
+// last message.
 Duration round_trip_to(const PeerId& member, const Network& network) {
   return std::max(network.shortest_round_trip(member), network.usual_round_trip());
 }

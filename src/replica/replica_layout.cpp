@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/chunk_layout.hpp"
+#include "base/state_fingerprint.hpp"
 #include "base/tensor_starts.hpp"
 #include "codec/finite.hpp"
-#include "transfer/hashed_state.hpp"
 
 namespace moshpit {
 namespace {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/shared_draft.hpp"
+#include "base/state_fingerprint.hpp"
 #include "moshpit/peer.hpp"
 #include "test/support/test_company.hpp"
 #include "transfer/hashed_state.hpp"

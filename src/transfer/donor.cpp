@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/state_fingerprint.hpp"
+
 namespace moshpit {
 namespace {
 

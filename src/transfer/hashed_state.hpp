@@ -56,9 +56,4 @@ class HashedState {
 // What a state is called: nobody can give other bytes, another step or another length under it.
 Digest name_of_state(std::uint64_t step, std::uint64_t elements, std::span<const Digest> digests);
 
-// Stands in for the name of a state that is not hashed. It covers a sample of the values, so it
-// shows replicas that have drifted apart, but verifies nothing.
-Digest fingerprint_of_state(std::uint64_t step, std::uint64_t elements,
-                            std::span<const Values> parts);
-
 }  // namespace moshpit

@@ -11,8 +11,6 @@
 namespace moshpit {
 namespace {
 
-using namespace std::chrono_literals;
-
 // A real peer, whose script reads all that it may between its batches. It draws its weights to 1.
 class Machine {
  public:
@@ -41,7 +39,7 @@ class Machine {
  private:
   void make_batch(Trainer& trainer) {
     for (std::size_t i = 0; i < weights.size(); ++i) gradients_[i] = weights[i] - 1;
-    std::this_thread::sleep_for(5ms);
+    std::this_thread::yield();
     for (const StepReport& report : trainer.after_batch(1))
       shared += !report.rounds.empty() && report.rounds[0].view.count() > 1 ? 1 : 0;
     EXPECT_LE(trainer.passed(), 1);
@@ -58,7 +56,7 @@ TEST(AutoThreads, PeersComeAndGoAndEndWithOneModel) {
   std::array<Machine, 4> machines;
   RunPlan plan = plan_for(machines[0].model(), TrainingMode::automatic);
   plan.model = "ones";
-  plan.steps = steps_for(plan, 1'000'000);
+  plan.steps = steps_for(plan, 100'000'000);
   Peer first = Peer::start_run(plan, {}).value();
   const auto invite = first.invite();
   const auto join = [&] { return Peer::join_run(invite, plan.model, plan.elements, {}).value(); };
