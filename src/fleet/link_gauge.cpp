@@ -26,6 +26,8 @@ constexpr double least_share_to_send = 0.25;
 constexpr double slowest_downlink = 2.5;
 // Seconds. A busy machine can cause shorter delays.
 constexpr double least_lateness = 0.1;
+// After a freeze, many calls come at once, and their results queue behind each other.
+constexpr Duration longest_burst = std::chrono::seconds(2);
 // Of the fleet's slowest recent step, which is forgotten in about as many steps as are judged.
 constexpr float fading = 0.85F;
 
@@ -62,12 +64,14 @@ double LinkGauge::share_to_send() const {
 }
 
 // A link that falls behind with the results makes its member miss every call.
-void LinkGauge::listened(const Step& step) {
+void LinkGauge::listened(const Step& step, Time called) {
   const double usual = step.usual.round;
   const bool is_late =
       usual > 0 && step.own.round > std::max(slowest_downlink * usual, usual + lateness_in(step));
+  if (late_listenings_ == 0) late_since_ = called;
   late_listenings_ = is_late ? late_listenings_ + 1 : 0;
-  sets_the_pace_ = sets_the_pace_ || late_listenings_ >= many_steps;
+  sets_the_pace_ =
+      sets_the_pace_ || (late_listenings_ >= many_steps && called > late_since_ + longest_burst);
 }
 
 void LinkGauge::step_ended(const Step& step) {

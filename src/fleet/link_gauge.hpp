@@ -26,7 +26,7 @@ class LinkGauge {
 
   void step_ended(const Step& step);
   // In its place if this member has missed the call, and then had to wait for the results.
-  void listened(const Step& step);
+  void listened(const Step& step, Time called);
 
   LinkTimes latest() const { return recent_.empty() ? LinkTimes() : recent_.back(); }
   // For how long a step fills its uplink, in seconds a bit; 0: unknown.
@@ -59,6 +59,7 @@ class LinkGauge {
   std::size_t steps_judged_ = 0;
   std::size_t steps_untimed_ = 0;    // in a row
   std::size_t late_listenings_ = 0;  // in a row
+  Time late_since_{};                // the call of the first of those
   bool sets_the_pace_ = false;
 };
 

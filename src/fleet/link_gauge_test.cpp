@@ -35,7 +35,7 @@ TEST(LinkGauge, AListenerThatCannotKeepUpSetsThePace) {
   LinkGauge gauge;
   for (int i = 0; i < 8; ++i) {
     EXPECT_FALSE(gauge.sets_the_pace());
-    gauge.listened({.own = {0, 1}, .usual = {0.02F, 0.05F}});
+    gauge.listened({.own = {0, 1}, .usual = {0.02F, 0.05F}}, Time{} + std::chrono::seconds(i));
   }
   EXPECT_TRUE(gauge.sets_the_pace());
 }
@@ -45,6 +45,12 @@ TEST(LinkGauge, AnUploadFromBeforeTheSiteWasKnownIsForgotten) {
   measure(gauge, 1, 0.3F, 0.3F);
   for (int i = 0; i < 4; ++i) gauge.step_ended({.shares_its_link = true, .load = 1});
   EXPECT_LT(gauge.sending(), 0.05);
+}
+
+TEST(LinkGauge, TheBacklogOfAFreezeIsNoSlowLink) {
+  LinkGauge gauge;
+  for (int i = 0; i < 20; ++i) gauge.listened({.own = {0, 1}, .usual = {0.02F, 0.05F}}, Time{});
+  EXPECT_FALSE(gauge.sets_the_pace());
 }
 
 TEST(LinkGauge, OneLuckyStepDoesNotShortenThePeriod) {
