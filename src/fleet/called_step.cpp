@@ -36,6 +36,8 @@ LinkGauge::Step CalledStep::measured(double local_step) {
                        !call.sites.empty() && lineup.site_of(lineup.self()).count() > 1,
                        lineup.is_beside_main_site()};
   step.has_majority = call.attendees > 2;
+  const std::vector<Contact>& members = lineup.members().all();
+  step.has_few_hosts = 2 * std::ranges::count_if(members, &Contact::is_host) < std::ssize(members);
   const Upload* const upload = exchange->upload();
   if (upload == nullptr) return step;
   step.own.upload = static_cast<float>(upload->seconds_a_bit().value_or(0));

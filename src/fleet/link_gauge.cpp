@@ -137,7 +137,7 @@ void LinkGauge::follow_speed(const Step& step) {
   // An owner's upload queues behind its results.
   if (step.is_owner)
     speed_ = std::max(speed_, std::min(before, before > 1 ? 1 : speed_without_chunks));
-  if (!step.is_owner) speed_ = std::min(speed_, std::max(before, 1.0));
+  if (!step.is_owner || step.has_few_hosts) speed_ = std::min(speed_, std::max(before, 1.0));
   if (speed_ != before) faster_steps_ = 0;
   if (speed_ < beyond_chance && beyond_chance * speed_ > 1) speed_ = 1;
 }

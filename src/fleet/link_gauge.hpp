@@ -20,8 +20,9 @@ class LinkGauge {
     bool shares_its_link = false;      // with its site
     bool is_beside_main_site = false;  // whose members need no time to reach each other
     bool is_owner = false;
-    bool has_majority = false;  // of two attendees, neither can tell whose link is slow
-    double load = 0;            // all that it has sent, in uploads of a whole fragment
+    bool has_majority = false;   // of two attendees, neither can tell whose link is slow
+    double load = 0;             // all that it has sent, in uploads of a whole fragment
+    bool has_few_hosts = false;  // so the usual upload is one that waits for their downlinks
   };
 
   void step_ended(const Step& step);
