@@ -103,11 +103,7 @@ Task<> Averager::sit_out_an_outage() {
   co_await matchmaking_.await_newer_step(clock_, until);
 }
 
-bool Averager::anybody_there() const {
-  return std::ranges::any_of(network_.connected_peers(), [this](const Contact& peer) {
-    return !network_.is_observer(peer.id);
-  });
-}
+bool Averager::anybody_there() const { return !network_.linked_trainers().empty(); }
 
 Averager::Travel& Averager::travel_of(Averaged what) {
   return what == Averaged::state ? states_ : changes_;

@@ -45,12 +45,9 @@ Task<Bytes> SiteFinder::answer(Contact /*from*/, Bytes question) {
 
 // Two peers exchange the same bytes whatever their sites are.
 std::vector<PeerId> SiteFinder::linked_trainers() const {
-  std::vector<PeerId> linked;
-  if (network_.is_observer(network_.id())) return linked;
-  for (const Contact& peer : network_.connected_peers()) {
-    if (!network_.is_observer(peer.id)) linked.push_back(peer.id);
-  }
-  return linked.size() < 2 ? std::vector<PeerId>() : linked;
+  std::vector<PeerId> linked = network_.linked_trainers();
+  if (linked.size() < 2 || network_.is_observer(network_.id())) linked.clear();
+  return linked;
 }
 
 Task<> SiteFinder::keep_probing() {

@@ -31,6 +31,8 @@ std::optional<LinkId> LinkTable::open(LinkId link, const LinkFacts& facts) {
   const auto earlier = of_peer.standing;
   if (earlier && !better(facts, links_.at(*earlier))) return link;
   of_peer.standing = link;
+  of_peer.is_observer = facts.observer;
+  of_peer.is_relayed = facts.relayed;
   if (!earlier) ++standing_;
   return earlier;
 }
@@ -65,6 +67,20 @@ std::vector<PeerId> LinkTable::peers() const {
     if (of_peer.standing) out.push_back(peer);
   }
   return out;
+}
+
+std::vector<PeerId> LinkTable::trainers() const {
+  std::vector<PeerId> out;
+  out.reserve(standing_);
+  for (const auto& [peer, of_peer] : peers_) {
+    if (of_peer.standing && !of_peer.is_observer) out.push_back(peer);
+  }
+  return out;
+}
+
+bool LinkTable::is_relayed(const PeerId& peer) const {
+  const auto known = peers_.find(peer);
+  return known != peers_.end() && known->second.standing && known->second.is_relayed;
 }
 
 std::vector<LinkId> LinkTable::surplus(Time now, const IdleSince& idle_since,

@@ -28,6 +28,7 @@ struct LinkFacts {
   std::uint64_t dial_number = 0;  // counted by the dialler
   std::uint64_t incarnation = 0;  // of the peer
   bool relayed = false;           // a direct link is better
+  bool observer = false;
 };
 
 // How the last link to a peer ended.
@@ -68,6 +69,9 @@ class LinkTable {
   std::optional<LinkId> find(const PeerId& peer) const;
   // Peers with a standing link, in the order of their ids.
   std::vector<PeerId> peers() const;
+  // Those of them that are no observers.
+  std::vector<PeerId> trainers() const;
+  bool is_relayed(const PeerId& peer) const;
 
   // So many stand.
   std::size_t standing() const { return standing_; }
@@ -89,6 +93,8 @@ class LinkTable {
     std::optional<LinkId> standing;
     std::vector<LinkId> links;
     LinkEnd end = LinkEnd::given_up;  // how one broke since the latest opened, if one did
+    bool is_observer = false;
+    bool is_relayed = false;  // the standing link
   };
   static bool better(const LinkFacts& one, const LinkFacts& other);
 

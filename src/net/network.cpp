@@ -113,7 +113,7 @@ Time Network::still_coming(const PeerId& from) const {
   return conversation ? conversation->still_coming() : Time{};
 }
 
-bool Network::connected(const PeerId& peer) const { return state_->standing(peer) != nullptr; }
+bool Network::connected(const PeerId& peer) const { return state_->table().find(peer).has_value(); }
 bool Network::connected_to_anybody() const { return state_->connected_to_anybody(); }
 std::optional<Time> Network::cut_off_since() const { return state_->cut_off_since(); }
 bool Network::seems_without_line() const { return state_->seems_without_line(); }
@@ -127,6 +127,7 @@ std::optional<Contact> Network::contact_of(const PeerId& peer) const {
 }
 
 std::vector<Contact> Network::connected_peers() const { return state_->connected_peers(); }
+std::vector<PeerId> Network::linked_trainers() const { return state_->table().trainers(); }
 bool Network::is_observer(const PeerId& peer) const {
   if (peer == id()) return state_->is_observer();
   const Conversation* conversation = state_->standing(peer);
@@ -134,9 +135,7 @@ bool Network::is_observer(const PeerId& peer) const {
 }
 
 bool Network::is_helper(const PeerId& peer) const { return state_->is_helper(peer); }
-bool Network::is_relayed(const PeerId& peer) const {
-  return connected(peer) && !state_->is_direct(peer);
-}
+bool Network::is_relayed(const PeerId& peer) const { return state_->table().is_relayed(peer); }
 
 std::optional<Path> Network::path_to(const PeerId& peer) const {
   const Conversation* conversation = state_->standing(peer);

@@ -186,6 +186,8 @@ class Network {
   // What the peer says of itself, on the link that stands; nothing without one.
   std::optional<Contact> contact_of(const PeerId& peer) const;
   std::vector<Contact> connected_peers() const;
+  // Those that are no observers, in ascending order.
+  std::vector<PeerId> linked_trainers() const;
   // Whether the peer only watches the run. False for another peer without a link.
   bool is_observer(const PeerId& peer) const;
   // Both are false without a link. A helper is also an observer.

@@ -193,9 +193,12 @@ void Network::State::greeted(Conversation& with) {
   if (with.is_of_watcher()) return admit_watcher(with.id());
   const PeerId peer = with.peer();
   const bool dialled = with.role() == Role::dialler;
-  const LinkFacts facts{peer, dialled ? credentials.id() : peer,
+  const LinkFacts facts{peer,
+                        dialled ? credentials.id() : peer,
                         dialled ? with.our_dial_number() : with.theirs().dial_number,
-                        with.theirs().incarnation, with.is_relayed()};
+                        with.theirs().incarnation,
+                        with.is_relayed(),
+                        with.theirs().observer};
   for (LinkId link : table_.outlived(peer, facts.incarnation)) close(link);
   if (Conversation* before = standing(peer); before && is_left_behind(*before, with)) {
     retire(before->id());

@@ -62,6 +62,7 @@ class Network::State final : public Conversation::Owner {
   bool is_helper(const PeerId& peer) const { return helpers_.contains(peer) && is_direct(peer); }
   bool has_a_double() const;
   std::vector<Contact> connected_peers() const;
+  const LinkTable& table() const { return table_; }
   std::optional<Duration> round_trip(const PeerId& peer) const override;
   Duration shortest_round_trip(const PeerId& peer) const;
   Duration usual_round_trip() const;
