@@ -105,6 +105,8 @@ void Election::connected(const PeerId& peer, Time now) {
 
 void Election::tick(Time now) {
   if (now < deadline()) return;
+  // Two candidates may have named each other, and one of them leads by now.
+  if (still_leads_ && is_linked_(still_leads_->id)) return ask(Contact(*still_leads_), now);
   if (now >= since_ + longest_candidacy) return still_leads_ ? lead(now) : ask_next(now);
   asks_again_ = now + between_joins;
   actions_.joins = is_linked_(leader_.id);

@@ -1,6 +1,7 @@
 #include "fleet/exchange.hpp"
 
 #include <array>
+#include <cmath>
 #include <deque>
 #include <functional>
 #include <gtest/gtest.h>
@@ -132,8 +133,10 @@ TEST_F(FourMembers, TheResidualOfAnOwnerWithoutWeightIsAddedToTheMean) {
 TEST_F(FourMembers, AnOwnerBoundsAMemberByWhatItSent) {
   ruling.verdict.members[3].norm_limit = 64;
   run({1, 1, 1, 1e6});
-  EXPECT_GT(mean_of(0), 2);
-  EXPECT_LT(mean_of(0), 5);
+  const PackedChunk sent = pack({}, std::vector(256, 1e6F), Codec::int8, 1).value();
+  const double weight =
+      2 * 64 / std::sqrt(packed_squares({{}, 256}, sent.codec, sent.bytes.view()));
+  EXPECT_NEAR(mean_of(0), (3 + weight * 1e6) / (3 + weight), 0.05);
 }
 
 TEST_F(FourMembers, AMalformedChunkIsRefusedAndItsSenderNamed) {

@@ -109,12 +109,10 @@ std::string FleetService::explain() const {
 }
 
 std::vector<PeerId> FleetService::strangers() const {
-  std::vector<PeerId> peers;
-  for (const Contact& peer : network_.connected_peers()) {
-    const bool is_member =
-        leader_ ? leader_->has(peer.id) : book_.members().find(peer.id).has_value();
-    if (!is_member && !network_.is_observer(peer.id)) peers.push_back(peer.id);
-  }
+  std::vector<PeerId> peers = network_.linked_trainers();
+  std::erase_if(peers, [this](const PeerId& peer) {
+    return leader_ ? leader_->has(peer) : book_.members().find(peer).has_value();
+  });
   return peers;
 }
 
@@ -141,7 +139,10 @@ void FleetService::take(const PeerId& from, StepPart part, std::size_t bytes) {
 // A member passes on the banner of a leader that cannot reach this one, and can reach both.
 void FleetService::take(const PeerId& from, const Banner& banner) {
   if (leader_ && leader_->has(banner.leader.id) && from != banner.leader.id) return;
-  if (leader_ && from == banner.leader.id && banner.size > 0) leader_->remove(from, false, now());
+  if (leader_ && from == banner.leader.id && banner.size > 0) {
+    leader_->remove(from, false, now());
+    book_.stop_awaiting(from);
+  }
   const bool links_both = leader_ && leader_->has(from) && banner.unreached == network_.id();
   if (const auto member = network_.contact_of(from);
       member && links_both && !network_.connected(banner.leader.id))
@@ -180,7 +181,7 @@ void FleetService::take(const PeerId& from, const Welcome& welcome) {
 
 void FleetService::take(const PeerId& from, StepCall call) {
   const std::uint64_t step = call.step;
-  if (!election_.is_led_by(from)) return;
+  if (!election_.is_led_by(from)) return send({{{from}, Signal{Signal::Kind::lacks, step}}});
   if (!book_.hear(from, std::move(call))) send_join();
   passed_ = std::max(passed_, step);
   clock_.step_begins(step);

@@ -23,6 +23,20 @@ TEST(LinkGauge, NobodyIsFasterBecauseAllQueuesHaveDrained) {
   EXPECT_NEAR(gauge.speed(), 3, 0.01);
 }
 
+TEST(LinkGauge, NoOwnerIsFasterWhereMostMembersAreOutboundOnly) {
+  LinkGauge gauge;
+  for (int i = 0; i < 40; ++i) {
+    LinkGauge::Step step{.own = {0.1F, 0.3F},
+                         .usual = {0.3F, 0.3F},
+                         .is_owner = true,
+                         .has_majority = true,
+                         .load = 1};
+    step.has_few_hosts = true;
+    gauge.step_ended(step);
+  }
+  EXPECT_EQ(gauge.speed(), 1);
+}
+
 TEST(LinkGauge, AnOwnerGivesUpItsChunksBeforeItSendsLess) {
   LinkGauge gauge;
   measure(gauge, 8, 1.5F, 0.3F);

@@ -33,7 +33,7 @@ class StepBook {
   // The steps of other leaders that it does not seal have failed.
   void hear(const PeerId& leader, const Welcome& welcome);
   void excuse(const PeerId& peer);
-  // The peer has joined anew, so it may not have taken the calls of the open steps.
+  // The peer has joined anew or leads others, so it may not have taken the calls of the open steps.
   void stop_awaiting(const PeerId& peer);
   // Returns when it is due again.
   Time tick();
