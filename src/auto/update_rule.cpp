@@ -109,9 +109,11 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
   const double shortfall = of_mean > 0 ? std::max(1.0, of_fastest / of_mean) : 1;  // squared
   const double for_speed = std::clamp<double>(group.fastest_steps / group.steps, 1, shortfall);
   const double for_noise = std::max(1.0, shortfall / (for_speed * for_speed));
-  const auto gain_with = [&](double trust) {
+  // The bound comes before the lead takes its share, or a large fleet would give it everything.
+  const auto gain_with = [&](double trust, double share) {
     const double full = std::min(largest_gain, for_speed * std::pow(for_noise, trust));
-    return std::pow(full, warmth_at(position, last_position));
+    const double least = std::min(for_speed, full);
+    return std::pow(least * std::pow(full / least, share), warmth_at(position, last_position));
   };
   const double lasting =
       lasting_straightness_.add(straightness, trends_of_progress * turns_of_trend);
@@ -121,8 +123,8 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
   const double memory = std::min(steps_of_momentum, share_of_the_past * steps);
   renewal_ = memory > group.fastest_steps ? group.fastest_steps / memory : 1;
   const double trust = std::sqrt(std::max(0.0, straightness - straightness_by_chance));
-  gain_of_lead_ = gain_with(renewal_ * trust);
-  gain_ = gain_with(std::max(trust, warmth_at(position, 0) * progress_));
+  gain_of_lead_ = gain_with(trust, renewal_);
+  gain_ = gain_with(std::max(trust, warmth_at(position, 0) * progress_), 1);
 }
 
 // The owners' momentum reaches the weights only by the pull. After a long period, all of the way

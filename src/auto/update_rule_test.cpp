@@ -68,6 +68,14 @@ TEST(UpdateRule, SlowPeersDoNotLowerTheLearningRate) {
   EXPECT_NEAR((RuleFleet{.steps = {4, 2, 1, 1}, .turns_back = true}.gain()), 4 / mean_steps, 0.01);
 }
 
+// Their factor for noise is so far above the bound that a root of it would still reach that.
+TEST(UpdateRule, HundredsOfPeersGetNoLargeLeadAtAShortPeriod) {
+  const RuleFleet fleet{.steps = std::vector<std::uint64_t>(256, 10), .noise = 40};
+  EXPECT_NEAR(fleet.steady_move(), 4, 0.01);
+  EXPECT_NEAR(fleet.mean_of([](const UpdateRule& rule) { return rule.merge().lead; }),
+              1 - std::pow(4, -10 / 40.0), 0.01);
+}
+
 // A change has a squared length of 16 + 16 in each lane, and the mean of 16 + 4.
 TEST(UpdateRule, NoiseThatCancelsIsMadeUpFor) {
   EXPECT_NEAR(RuleFleet{.noise = 2}.gain(), 1.6, 0.1);
