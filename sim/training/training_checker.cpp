@@ -60,22 +60,17 @@ double largest_difference(const ProbeModel::Parameters& one, const ProbeModel::P
 
 }  // namespace
 
+TrainingChecker::TrainingChecker(TrialPlan plan) : plan_(std::move(plan)) {
+  for (std::size_t peer = 0; peer < plan_.peers; ++peer) {
+    if (plan_.has(Fault::kill, peer)) continue;
+    survivors_.insert(peer);
+    if (!plan_.has_slow_link(peer)) members_.insert(peer);
+  }
+  while (plan_.has(Fault::kill, witness_) || plan_.has(Fault::freeze, witness_)) ++witness_;
+}
+
 bool TrainingChecker::is_healthy(std::size_t peer) const {
   return !plan_.has(Fault::broken, peer) && !plan_.has(Fault::huge_batch, peer);
-}
-
-std::set<std::size_t> TrainingChecker::survivors() const {
-  std::set<std::size_t> peers;
-  for (std::size_t peer = 0; peer < plan_.peers; ++peer) {
-    if (!plan_.has(Fault::kill, peer)) peers.insert(peer);
-  }
-  return peers;
-}
-
-std::set<std::size_t> TrainingChecker::members() const {
-  std::set<std::size_t> peers = survivors();
-  std::erase_if(peers, [this](std::size_t peer) { return plan_.has_slow_link(peer); });
-  return peers;
 }
 
 double TrainingChecker::batches_of_a_step() const {
@@ -103,13 +98,13 @@ void TrainingChecker::step_settled(std::size_t peer, const StepReport& report,
       findings_.add("T2", fmt::format("peer {} refused a member that {}", peer, refused->sentence));
     visit.has_one_dimension = round.grid.dimensions() == 1;
     for (std::size_t i = 0; i < round.members.size(); ++i) {
-      if (round.view[i]) visit.met.insert(round.members[i]);
+      if (round.view[i]) visit.met.push_back(round.members[i]);
     }
   }
   if (report.rounds.size() == 1 && !report.rounds[0].chunks.empty()) {
     const ChunkReport& chunk = report.rounds[0].chunks[0];
     const std::size_t contributors = chunk.contributors.count();
-    const bool has_all = contributors == survivors().size();
+    const bool has_all = contributors == survivors_.size();
     if (has_all) visit.weight = chunk.mean_weight * static_cast<double>(contributors);
   }
   steps_[report.step][peer] = visit;
@@ -183,20 +178,21 @@ std::vector<Finding> TrainingChecker::conclude() {
 bool TrainingChecker::groups_are_connected(const Step& step) {
   std::set<PeerId> reached;
   const auto is_reached = [&](const PeerId& peer) { return reached.contains(peer); };
-  for (std::size_t pass = 0; pass < step.size(); ++pass) {
+  for (std::optional<std::size_t> before; before != reached.size();) {
+    before = reached.size();
     for (const auto& [peer, visit] : step) {
       const bool joins = reached.empty() || std::ranges::any_of(visit.met, is_reached);
-      if (joins && visit.met.size() > 1) reached.insert(visit.met.begin(), visit.met.end());
+      if (joins && visit.largest_group > 1) reached.insert(visit.met.begin(), visit.met.end());
     }
   }
   return std::ranges::all_of(step, [&](const auto& one) {
-    return one.second.met.size() <= 1 || std::ranges::any_of(one.second.met, is_reached);
+    return one.second.largest_group <= 1 || std::ranges::any_of(one.second.met, is_reached);
   });
 }
 
 // On a grid of several dimensions a peer may be alone in its row and column, but few are.
 bool TrainingChecker::all_met(const Step& step) const {
-  const std::set<std::size_t> peers = members();
+  const std::set<std::size_t>& peers = members_;
   const bool fit_into_one = plan_.fits_one_group(peers.size());
   const auto met = static_cast<std::size_t>(std::ranges::count_if(peers, [&](std::size_t peer) {
     const auto visit = step.find(peer);
@@ -206,11 +202,12 @@ bool TrainingChecker::all_met(const Step& step) const {
 }
 
 void TrainingChecker::check_meetings() {
-  if (survivors().size() < 2) return;
+  if (survivors_.size() < 2) return;
   const Duration calm = plan_.calm_from();
   std::uint64_t together = 0;
   for (const auto& [number, step] : steps_) {
-    const Duration began = step.begin()->second.began;
+    const Duration began =
+        (step.contains(witness_) ? step.at(witness_) : step.begin()->second).began;
     if (began < calm || number >= plan_.run.steps) continue;
     const bool may_be_apart = together == 0 && calm > 0s && began < calm + reunion_takes;
     if (all_met(step) && (!may_be_apart || groups_are_connected(step))) {
@@ -231,13 +228,13 @@ void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
                                         visit->second.largest_group > 1 && visit->second.shared;
                                });
   };
-  if (!met_twice(0)) return;
+  if (!met_twice(witness_)) return;
   ++steps_compared_;
-  const Visit& first = step.at(0);
+  const Visit& first = step.at(witness_);
   // Each of a grid's two dimensions has a round.
   const double on_a_grid = mixing_error * (1 + 2 * error_of_a_round(plan_.run.codec));
   // After many peers have paused, a step can have one dimension although they need several groups.
-  const bool is_one_group = first.has_one_dimension && plan_.fits_one_group(survivors().size());
+  const bool is_one_group = first.has_one_dimension && plan_.fits_one_group(survivors_.size());
   const double granted = is_one_group ? rounding_error : on_a_grid;
   for (const auto& [peer, visit] : step) {
     if (!met_twice(peer) || plan_.has(Fault::broken, peer)) continue;
@@ -245,9 +242,9 @@ void TrainingChecker::check_agreement(std::uint64_t number, const Step& step) {
     const double batches =
         std::abs(ProbeModel::counted(*visit.shared) - ProbeModel::counted(*first.shared));
     if (difference <= granted && batches <= 1.5 * batches_of_a_step()) continue;
-    findings_.add(
-        "T3", fmt::format("peers 0 and {} differ by {:.3g} and {:.0f} batches after step {}", peer,
-                          difference, batches, number));
+    findings_.add("T3",
+                  fmt::format("peers {} and {} differ by {:.3g} and {:.0f} batches after step {}",
+                              witness_, peer, difference, batches, number));
   }
 }
 
@@ -258,7 +255,7 @@ void TrainingChecker::check_error_feedback() {
   double unsent = 0;
   double moved = 0;  // the most in one step
   for (std::uint64_t number = 1; number < plan_.run.steps; number += plan_.run.fragments) {
-    const auto found = steps_[number].find(0);
+    const auto found = steps_[number].find(witness_);
     const bool counts = found != steps_[number].end() && found->second.weight > 0 &&
                         found->second.began >= plan_.calm_from();
     const Visit* const visit = counts ? &found->second : nullptr;
@@ -293,14 +290,14 @@ void TrainingChecker::note_delay(std::size_t peer, const StepReport& report, Dur
   averaged_at_[peer] = now;
   delays_[peer] += std::max(Duration{0}, gap - usual_round * std::ssize(report.rounds));
   is_closing_ = is_closing_ || report.step >= plan_.run.steps;
-  const bool has_all = now > plan_.calm_from() && report.rounds[0].view.count() >= members().size();
+  const bool has_all = now > plan_.calm_from() && report.rounds[0].view.count() >= members_.size();
   if (has_all && ++steps_with_all_[peer] == plan_.run.fragments && !reunited_at_)
     reunited_at_ = now;
 }
 
 void TrainingChecker::check_reunion(const TrainingFault& partition) {
   const Duration healed = partition.begins + partition.lasts;
-  if (healed != plan_.calm_from() || members().size() < 2) return;
+  if (healed != plan_.calm_from() || members_.size() < 2) return;
   if (reunited_at_ && *reunited_at_ <= healed + merge_takes) return;
   findings_.add("T8", reunited_at_ ? fmt::format("the sides took {:.1f} s to merge",
                                                  seconds(*reunited_at_ - healed))
@@ -326,7 +323,7 @@ void TrainingChecker::check_delays() {
 }
 
 void TrainingChecker::check_ends() {
-  for (const std::size_t peer : survivors()) {
+  for (const std::size_t peer : survivors_) {
     if (!ends_.contains(peer)) {
       findings_.add("T6", fmt::format("peer {} never finished", peer));
       continue;
@@ -334,10 +331,10 @@ void TrainingChecker::check_ends() {
     const std::optional<Parameters>& end = ends_[peer];
     const bool may_fail = plan_.oversleeper == peer && plan_.others_leave;
     if (!end && !may_fail) findings_.add("T6", fmt::format("peer {} failed to finish", peer));
-    const std::optional<Parameters>& first = ends_[0];
+    const std::optional<Parameters>& first = ends_[witness_];
     // Eight closing steps shrink the mixing error to less than this.
     if (end && first && largest_difference(*end, *first) > 1e-2) {
-      findings_.add("T6", fmt::format("peers 0 and {} finished {:.3g} apart", peer,
+      findings_.add("T6", fmt::format("peers {} and {} finished {:.3g} apart", witness_, peer,
                                       largest_difference(*end, *first)));
     }
   }

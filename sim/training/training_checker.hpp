@@ -33,7 +33,7 @@ class TrainingChecker {
  public:
   using Parameters = ProbeModel::Parameters;
 
-  explicit TrainingChecker(TrialPlan plan) : plan_(std::move(plan)) {}
+  explicit TrainingChecker(TrialPlan plan);
 
   // `before` are the peer's parameters after its latest batch or step.
   void step_began(std::size_t peer, Duration now, const Parameters& before,
@@ -67,14 +67,12 @@ class TrainingChecker {
     std::size_t largest_group = 0;
     bool has_one_dimension = true;
     std::optional<Parameters> shared;
-    std::set<PeerId> met{};  // in the views of its rounds, itself included
-    double weight = 0;       // of the mean, if one group had contributions of all survivors
+    std::vector<PeerId> met{};  // in the views of its rounds, itself included
+    double weight = 0;          // of the mean, if one group had contributions of all survivors
   };
   using Step = std::map<std::size_t, Visit>;  // by peer
 
   bool is_healthy(std::size_t peer) const;
-  std::set<std::size_t> survivors() const;
-  std::set<std::size_t> members() const;
   double batches_of_a_step() const;
   static bool groups_are_connected(const Step& step);
   bool all_met(const Step& step) const;
@@ -89,6 +87,9 @@ class TrainingChecker {
   void check_ends();
 
   TrialPlan plan_;
+  std::set<std::size_t> survivors_;
+  std::set<std::size_t> members_;  // those of them that have no slow link
+  std::size_t witness_ = 0;  // the first peer that never stops; the others are compared with it
   std::map<std::uint64_t, Step> steps_;
   std::map<std::size_t, Duration> began_;  // each peer's latest step, which it may apply much later
   std::map<std::size_t, double> counted_before_faults_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <map>
@@ -174,14 +175,21 @@ TrialPlan draw_with_equal_machines(Random& random, std::uint64_t seed, const Tri
   return plan;
 }
 
-// Half of the faults strike the 32 oldest peers, which are the likeliest to own chunks.
+// Most faults strike the oldest peers, among which are the leader and the owners.
 std::size_t draw_victim(Random& random, std::size_t peers) {
-  const std::size_t among = random.chance(0.5) ? std::min<std::size_t>(peers, 32) : peers;
-  return 1 + random.below(among - 1);
+  const std::array<std::size_t, 3> oldest{3, 32, peers};
+  const std::size_t among = std::min(peers, oldest.at(random.below(oldest.size())));
+  return random.below(among);
+}
+
+// 65 to 256. The CPU time of a trial grows with the square, so only a fifth have more than 128.
+std::size_t draw_many_peers(Random& random) {
+  return static_cast<std::size_t>(
+      1 / std::sqrt(std::lerp(1.0 / (65 * 65), 1.0 / (257 * 257), random.unit())));
 }
 
 TrialPlan draw_large(Random& random, std::optional<std::size_t> chosen_peers) {
-  const std::size_t peers = chosen_peers.value_or(65 + random.below(192));
+  const std::size_t peers = chosen_peers.value_or(draw_many_peers(random));
   TrialPlan plan =
       TrialPlan::automatic(peers, 5e4 / static_cast<double>(std::max<std::size_t>(peers, 8)));
   set_largest_group(plan, default_auto_run().largest_group);
@@ -195,7 +203,7 @@ TrialPlan draw_large(Random& random, std::optional<std::size_t> chosen_peers) {
     if (fault.kind == Kind::freeze) fault.lasts = between(random, 2s, 11s);
     if (struck.insert(fault.peer).second) plan.faults.push_back(fault);
   }
-  const std::size_t border = draw_victim(random, peers);
+  const std::size_t border = 1 + draw_victim(random, peers - 1);
   const Duration begins = between(random, 4s, 9s);
   plan.faults.push_back({Kind::partition, border, begins, between(random, 2s, 14s)});
   return plan;
