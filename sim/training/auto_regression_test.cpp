@@ -228,5 +228,55 @@ TEST(AutoRegression, TwoPeersAreCutOffWhileNearlyAllPause) {
   expect_no_findings(plan, 11549);
 }
 
+TEST(AutoRegression, AFreezeEndsWhileTheOthersPause) {
+  TrialPlan plan = TrialPlan::automatic(4, 30000);
+  plan.speeds = {1, 0.25, 0.05, 1};
+  plan.faults = {{Fault::freeze, 3, 5'647'014'421ns, 4'731'385'788ns},
+                 {Fault::kill, 1, 8'838'822'994ns, 0s},
+                 {Fault::pause, 2, 4'606'785'559ns, 4'670'163'570ns},
+                 {Fault::pause, 0, 8'976'949'129ns, 4'382'876'897ns},
+                 {Fault::pause, 1, 8'976'949'129ns, 4'382'876'897ns},
+                 {Fault::pause, 3, 8'976'949'129ns, 4'382'876'897ns}};
+  expect_no_findings(plan, 89);
+}
+
+TEST(AutoRegression, OneOfThreeReturnsFromALongFreeze) {
+  TrialPlan plan = TrialPlan::automatic(3, 13333.333333333334);
+  plan.faults = {{Fault::freeze, 1, 8'411'559'375ns, 11'807'612'919ns}};
+  expect_no_findings(plan, 274);
+}
+
+TEST(AutoRegression, OneOfTwoReturnsFromAFreeze) {
+  TrialPlan plan = TrialPlan::automatic(2, 20000);
+  plan.faults = {{Fault::freeze, 1, 7'864'484'053ns, 6'250'152'945ns}};
+  expect_no_findings(plan, 997);
+}
+
+TEST(AutoRegression, APeerWithBadBatchesReturnsFromAFreeze) {
+  TrialPlan plan = TrialPlan::automatic(2, 60000);
+  plan.faults = {{Fault::freeze, 1, 7'943'238'225ns, 4'601'562'612ns},
+                 {Fault::nan_batches, 1, 0s, for_good}};
+  expect_no_findings(plan, 1679);
+}
+
+TEST(AutoRegression, ALeaderThawsAndCallsAPeerThatLeadsByNow) {
+  TrialPlan plan = TrialPlan::automatic(4, 30000);
+  plan.faults = {{Fault::late_join, 3, 4'446'771'046ns, 0s},
+                 {Fault::kill, 1, 5'293'891'696ns, 0s},
+                 {Fault::freeze, 2, 7'281'485'379ns, 12'513'697'586ns},
+                 {Fault::nan_batches, 1, 0s, for_good},
+                 {Fault::huge_batch, 0, 14'822'382'172ns, 0s}};
+  expect_no_findings(plan, 4466);
+}
+
+TEST(AutoRegression, ASlowListenerBesideASiteBecomesAFollower) {
+  TrialPlan plan = TrialPlan::automatic(4, 6250);
+  plan.pad();
+  plan.speeds = {1, 0.5, 1, 0.5};
+  plan.faults = {{Fault::pause, 2, 4'578'482'286ns, 12'711'627'423ns},
+                 {Fault::slow_link, 3, 0s, for_good}};
+  expect_no_findings(plan, 4744);
+}
+
 }  // namespace
 }  // namespace moshpit::sim

@@ -4,6 +4,7 @@
 
 #include "sim/training/auto_fleet.hpp"
 #include "wire/chunk.hpp"
+#include "wire/replica_messages.hpp"
 
 namespace moshpit::sim {
 namespace {

@@ -61,7 +61,7 @@ struct Tempo {
 };
 
 // What a member of an auto run tells its group, so that sides that were apart can merge
-// (replica/common_anchors.hpp).
+// (replica/history.hpp).
 struct AnchorNews {
   static constexpr std::size_t most_kept = 3;
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -25,7 +26,6 @@
 #include "peer/extras.hpp"
 #include "peer/helper_contacts.hpp"
 #include "peer/member_progress.hpp"
-#include "replica/attendance_driver.hpp"
 #include "transfer/catch_up.hpp"
 #include "transfer/donor.hpp"
 #include "transfer/download.hpp"
@@ -34,10 +34,14 @@
 
 namespace moshpit {
 
+class AttendanceDriver;
+class StepRunner;
+
 class Participant {
  public:
   Participant(Loop& loop, Transport& transport, const Credentials& credentials,
               Membership membership);
+  ~Participant();
 
   // PeerOptions::name and site. Requires: not a member yet.
   void set_name(std::string name) { name_ = std::move(name); }
@@ -57,9 +61,7 @@ class Participant {
   // Of the last or present download_state(); nothing if that brought nothing.
   std::optional<DownloadProgress> download_progress() const;
   // As Snapshot's.
-  std::uint64_t model_bytes_received() const {
-    return model_bytes_received_ + (attendance_ ? attendance_->bytes_of_weights() : 0);
-  }
+  std::uint64_t model_bytes_received() const;
   // What a download that was given up has left here, which may be as large as the model: it is for
   // the caller's thread to free. Requires: none is under way.
   std::optional<Download> take_unfinished_download();
@@ -72,14 +74,10 @@ class Participant {
   Donor& donor() { return donor_; }
   // As Donor::replace(), also in the anchors that are kept for late peers.
   void replace_outdated(const Values& part, const Values& copy);
-  bool serves_late_peer() const {
-    return donor_.has_taker() || (attendance_ && attendance_->expects_late_peer());
-  }
+  bool serves_late_peer() const;
   // As AttendanceDriver::join() and note(). They do nothing outside auto mode.
   Task<Review> catch_up(RunState own);
-  void note_replica(const RunState& replica) {
-    if (attendance_) attendance_->note(replica);
-  }
+  void note_replica(const RunState& replica);
 
   // One averaging step. An outcome without rounds if the run has come to a step that averages
   // something else (averaged_at): what to average must be chosen anew then.
@@ -124,13 +122,6 @@ class Participant {
 
  private:
   Task<> take_place(Time deadline);
-  Task<StepOutcome> average_in_rounds(StepRequest request);
-  Task<StepOutcome> average_once(StepRequest request);
-  Task<StepOutcome> average_reviewed(StepRequest request);
-  Task<> repair(Admission& admission, const Reunion::Step& step, std::uint64_t state_length);
-  Task<> await_next_step(std::uint64_t step);
-  bool is_last(std::uint64_t step) const;
-  Task<> keep_up();
   Task<Result<RunState>> fetch_state(Time deadline, OwnState* own);
   void become_member(RunPlan plan);
   Result<RunState> take_state();
@@ -155,12 +146,10 @@ class Participant {
   std::optional<RunPlan> plan_;
   std::optional<Averager> averager_;
   std::optional<MemberProgress> progress_;
-  std::optional<AttendanceDriver> attendance_;
+  std::unique_ptr<StepRunner> steps_;
+  std::unique_ptr<AttendanceDriver> attendance_;
   std::optional<HelperContacts> helper_contacts_;
   std::optional<std::uint64_t> place_;  // that it was told to take
-  // Who leaves out so many steps in a row has stopped, and the others wait for it at each of them.
-  int most_left_out_ = 2;
-  TaskGroup keeps_up_;
 };
 
 }  // namespace moshpit

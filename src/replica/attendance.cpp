@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace moshpit {
 namespace {
@@ -33,22 +34,37 @@ bool Attendance::is_ending(const Moment& moment) const {
   return last_step_ > 0 && moment.newest_step >= last_step_;
 }
 
+Attendance::Actions Attendance::on(const Event& event, const Moment& moment) {
+  return std::visit([&](const auto& one) { return take(one, moment); }, event);
+}
+
 // --- steps ---
 
 // A detour begins from a settled replica, and the steps after it begin from the state that it
 // brings. So a step that overlaps with one is handed back.
-Attendance::Route Attendance::route(const Step& step, const Moment& moment) {
+Attendance::Actions Attendance::take(const StepAsked& step, const Moment& moment) {
   if (detour_.phase == Phase::brought_state) {
-    if (step.overlaps) return Route::back;
+    if (step.overlaps) return {Next::back};
     detour_ = {};
   }
   const bool is_diverted = needs_detour(step, moment);
-  if (is_diverted && !is_idle()) return Route::back_when_idle;
+  if (is_diverted && !is_idle()) return {Next::back_when_idle};
   ++under_way_;
-  return is_diverted ? Route::detour : Route::rounds;
+  if (!is_diverted) return {Next::rounds};
+  if (state_ != State::following) return begin_detour(moment);
+  const bool is_fast = step.cycle > Duration{0} &&
+                       (step.is_worth_it || step.cycle < periods_of_a_cycle * step.period);
+  if (!is_fast || moment.now < follows_since_ + follows_for_) return {Next::exchange};
+  state_ = State::catching_up;
+  return begin_detour(moment);
 }
 
-bool Attendance::needs_detour(const Step& step, const Moment& moment) const {
+Attendance::Actions Attendance::take(const StepLeft& /*step*/, const Moment& /*moment*/) {
+  --under_way_;
+  return {};
+}
+
+bool Attendance::needs_detour(const StepAsked& step, const Moment& moment) const {
   if (!step.is_periodic) return false;
   if (state_ != State::member || detour_.phase != Phase::none) return true;
   if (must_stay(moment.now) || is_ending(moment) || !moment.has_company) return false;
@@ -70,11 +86,6 @@ Attendance::Duties Attendance::step_ended(const StepReport& report, bool differs
           .keeps_follower = footing_.steps_apart() <= fragments_};
 }
 
-void Attendance::closing_step_ended(Time now) {
-  latest_closing_step_ = now;
-  footing_.drop_base();
-}
-
 bool Attendance::note(const RunState& replica, const Moment& moment) {
   if (state_ != State::member || is_ending(moment)) return false;
   footing_.note(replica);
@@ -87,103 +98,126 @@ bool Attendance::expects_late_peer(Time now) const {
 
 // --- a detour ---
 
-bool Attendance::joins(const RunState& own, const Moment& moment) {
-  if (is_ending(moment)) return false;
-  footing_.note(own);
-  return true;
-}
-
-// Without a state, a plain download follows, so the peer's own replica counts no longer.
-Attendance::Arrival Attendance::joined(bool has_state, const Moment& moment) {
-  footing_ = {};
-  return end_detour(has_state, moment);
+Attendance::Actions Attendance::take(const Started& start, const Moment& moment) {
+  if (is_ending(moment)) return {Next::back};
+  footing_.note({.values = {}, .work = start.work});
+  return begin_detour(moment, true);
 }
 
 // A link that cannot carry the results cannot replay them either. A peer that is still following
 // has lost its sponsor, and its link is as slow as before.
-void Attendance::begin_detour(const Moment& moment) {
+Attendance::Actions Attendance::begin_detour(const Moment& moment, bool is_start) {
   const bool was_following = state_ == State::following;
   const bool is_slow = was_following || (moment.has_slow_link && !must_stay(moment.now));
   if (was_following) state_ = State::catching_up;
-  detour_ = {.phase = is_slow ? Phase::seeking_sponsor : Phase::replaying};
+  detour_ = {.phase = Phase::replaying, .is_start = is_start};
+  if (is_ending(moment)) return end_without_state(moment);
+  return is_slow ? seek_sponsor(moment) : Actions{Next::replay};
 }
 
-// The replay or the follower has taken what it needs of the base.
-void Attendance::stand_aside() {
-  state_ = State::catching_up;
-  footing_.drop_base();
+Attendance::Actions Attendance::end_with_state(Next next, const Moment& moment) {
+  if (state_ == State::catching_up && !is_ending(moment)) state_ = State::member;
+  detour_ = {.phase = Phase::brought_state};
+  footing_ = {};
+  unproven_ = 0;
+  return {next};
 }
 
 // A peer that is cut off has asked nobody, and tries again once it is connected.
-Attendance::Arrival Attendance::end_detour(bool has_state, const Moment& moment) {
-  const bool found_no_sponsor = detour_.phase == Phase::seeking_sponsor && !has_state;
-  if (found_no_sponsor && moment.has_company) stays_until_ = moment.now + time_to_repair;
-  const bool has_come_in = state_ == State::catching_up && !is_ending(moment);
-  const bool goes_on = state_ == State::member && !has_state;
-  if (has_come_in) state_ = State::member;
-  if (goes_on && moment.has_company) trusts_answers_until_ = moment.now + answers_last;
-  detour_ = {.phase = has_state ? Phase::brought_state : Phase::none};
-  if (has_state) {
-    footing_ = {};
-    unproven_ = 0;
+Attendance::Actions Attendance::end_without_state(const Moment& moment) {
+  const Detour detour = std::exchange(detour_, {});
+  if (detour.is_start) footing_ = {};  // a plain download replaces its replica
+  if (detour.phase == Phase::seeking_sponsor && moment.has_company)
+    stays_until_ = moment.now + time_to_repair;
+  if (state_ == State::member) {
+    if (moment.has_company) trusts_answers_until_ = moment.now + answers_last;
+    return {Next::rounds};
   }
-  return {.is_outside = state_ != State::member, .has_come_in = has_come_in, .goes_on = goes_on};
+  if (!is_ending(moment)) state_ = State::member;
+  return {Next::report};
 }
 
 // --- its replay ---
 
-bool Attendance::goes_on_replaying(const Moment& moment) const {
-  return is_replaying() && !is_ending(moment);
-}
-
 // Members refuse for a moment after a failed round. A replay that has begun waits that out.
-void Attendance::seek_donor(bool has_begun, Time now) {
-  detour_.seeks_donor_since = now;
-  detour_.seeks_donor_until = has_begun ? now + time_to_repair : now;
-}
-
-bool Attendance::seeks_donor_again(bool has_donor, const Moment& moment) {
-  if (has_donor) detour_.near_since += moment.now - detour_.seeks_donor_since;
-  return !has_donor && !is_ending(moment) && moment.now < detour_.seeks_donor_until;
-}
-
-void Attendance::came_near(Duration longest_wait, Time now) {
-  detour_.near_since = now;
-  detour_.longest_wait = longest_wait;
-}
-
-// The members send a listener their later results, so the replay need not reach them.
-bool Attendance::takes_state(std::optional<std::uint64_t> step,
-                             std::optional<std::uint64_t> awaited_after, Time now) {
-  if (step && awaited_after && *step >= *awaited_after) return true;
-  const Duration spent = now - detour_.near_since;
-  if (step && spent > waits_until_uninvited * detour_.longest_wait) {
-    stays_until_ = now + time_to_repair;
-    return true;
+Attendance::Actions Attendance::take(const Replayed& replay, const Moment& moment) {
+  if (is_ending(moment)) return end_without_state(moment);
+  const bool listens = detour_.phase == Phase::listening;
+  const std::optional<Time> lacked = std::exchange(detour_.lacks_donor_since, std::nullopt);
+  const Time since = lacked.value_or(moment.now - replay.sought);
+  if (replay.has_donor) {
+    detour_.near_since += moment.now - since;
+    return listens ? draw_level(replay, moment) : come_near(replay, moment);
   }
-  if (step) detour_.was_level = true;
-  if (spent > (detour_.was_level ? waits_if_once_level : 1) * detour_.longest_wait) fell_behind();
-  return false;
+  if (!(lacked || replay.waits_for_donor) || moment.now >= since + time_to_repair)
+    return end_without_state(moment);
+  detour_.lacks_donor_since = since;
+  return {.next = listens ? Next::listen : Next::replay, .waits = true};
+}
+
+Attendance::Actions Attendance::come_near(const Replayed& replay, const Moment& moment) {
+  if (replay.is_near) {
+    detour_.phase = Phase::listening;
+    detour_.near_since = moment.now;
+    detour_.longest_wait = replay.longest_wait;
+    return {Next::listen};
+  }
+  if (replay.pace == Pace::hopeless) return fall_behind(moment);
+  const bool was_member = std::exchange(state_, State::catching_up) == State::member;
+  return {.next = Next::replay,
+          .waits = true,
+          .stands_aside = was_member,
+          .asks_for_longer_period = replay.pace == Pace::needs_longer_period};
+}
+
+// Nobody waits for a listener, so it may take its time for as long as its goal hardly moves.
+Attendance::Actions Attendance::draw_level(const Replayed& replay, const Moment& moment) {
+  if (replay.goal && replay.step >= replay.goal) return end_with_state(Next::take_replay, moment);
+  if (!detour_.first_goal) detour_.first_goal = replay.goal;
+  if (replay.goal && *replay.goal <= *detour_.first_goal + fragments_ && !replay.step)
+    detour_.near_since = moment.now;
+  const Duration spent = moment.now - detour_.near_since;
+  if (replay.step && spent > waits_until_uninvited * detour_.longest_wait) {
+    stays_until_ = moment.now + time_to_repair;
+    return end_with_state(Next::take_replay, moment);
+  }
+  if (replay.step) detour_.was_level = true;
+  if (spent > (detour_.was_level ? waits_if_once_level : 1) * detour_.longest_wait)
+    return fall_behind(moment);
+  return {.next = Next::listen, .waits = true};
+}
+
+// The members make results faster than the replay gets them.
+Attendance::Actions Attendance::fall_behind(const Moment& moment) {
+  state_ = State::catching_up;
+  return {.next = seek_sponsor(moment).next, .stands_aside = true};
 }
 
 // --- a follower ---
 
-bool Attendance::tries_sponsor(const Moment& moment) {
-  if (detour_.phase != Phase::seeking_sponsor || is_ending(moment)) return false;
-  return ++detour_.sponsors_asked <= sponsors_tried;
+Attendance::Actions Attendance::seek_sponsor(const Moment& moment) {
+  detour_.phase = Phase::seeking_sponsor;
+  if (is_ending(moment) || ++detour_.sponsors_asked > sponsors_tried)
+    return end_without_state(moment);
+  return {Next::seek_sponsor};
 }
 
-void Attendance::began_to_follow(Time now) {
-  state_ = State::following;
-  follows_since_ = now;
-  follows_for_ = std::max(least_following, 2 * follows_for_);
-}
-
-bool Attendance::stops_following(Duration cycle, Duration period, Time now, bool is_worth_it) {
-  const bool is_fast = cycle > Duration{0} && (is_worth_it || cycle < periods_of_a_cycle * period);
-  if (!is_fast || now < follows_since_ + follows_for_) return false;
+Attendance::Actions Attendance::take(const SponsorSought& sponsor, const Moment& moment) {
+  if (!sponsor.is_found) return end_without_state(moment);
   state_ = State::catching_up;
-  return true;
+  return {.next = Next::fetch_state, .stands_aside = true};
+}
+
+Attendance::Actions Attendance::take(const StateFetched& state, const Moment& moment) {
+  if (!state.is_here) return seek_sponsor(moment);
+  state_ = State::following;
+  follows_since_ = moment.now;
+  follows_for_ = std::max(least_following, 2 * follows_for_);
+  return end_with_state(Next::report, moment);
+}
+
+Attendance::Actions Attendance::take(const Exchanged& exchange, const Moment& moment) {
+  return exchange.has_succeeded ? Actions{Next::report} : begin_detour(moment);
 }
 
 Duration Attendance::shortest_exchange(Duration period) const {

@@ -10,12 +10,12 @@
 // A peer changes its state on a detour, which takes the place of a step's rounds. A detour first
 // replays the missed results, and seeks a sponsor if the link is too slow for that. If neither
 // works, the peer goes to the rounds as it is, and its group repairs its replica.
-// AttendanceDriver does the I/O.
+// AttendanceDriver does what on() returns, and reports the outcome as the next event.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <variant>
 
 #include "moshpit/peer.hpp"
 #include "replica/footing.hpp"
@@ -39,21 +39,67 @@ class Attendance {
   State state() const { return state_; }
   const Footing& footing() const { return footing_; }
 
-  // --- steps ---
+  // --- the way of a step ---
 
-  struct Step {
+  struct StepAsked {
     std::uint64_t number = 0;  // if it began now, and no other step were under way
     bool is_periodic = true;   // false for the closing steps, which always go to the rounds
     bool overlaps = false;     // it was prepared before the previous step's outcome was known
+    Duration cycle{0};         // of a follower: as in Follower
+    Duration period{0};        // likewise
+    bool is_worth_it = false;  // its site adds more than the members lose by a period of that cycle
   };
-  enum class Route : std::uint8_t {
-    rounds,          // then call step_left()
-    detour,          // then call step_left(), after the rounds if the detour leads there
+  // The peer starts, with a replica of that much work. No StepLeft follows.
+  struct Started {
+    double work = 0;
+  };
+  enum class Pace : std::uint8_t { sufficient, needs_longer_period, hopeless };
+  // The fields without a comment are as in Replay.
+  struct Replayed {
+    bool has_donor = true;
+    bool waits_for_donor = false;
+    Duration sought{0};  // the time that the search for a donor has taken
+    Pace pace = Pace::sufficient;
+    bool is_near = false;
+    Duration longest_wait{0};
+    std::optional<std::uint64_t> step{};
+    std::optional<std::uint64_t> goal{};  // the members send this listener the results after it
+  };
+  struct SponsorSought {
+    bool is_found = false;
+  };
+  struct StateFetched {
+    bool is_here = false;
+  };
+  struct Exchanged {
+    bool has_succeeded = false;
+  };
+  struct StepLeft {};
+  using Event =
+      std::variant<StepAsked, Started, Replayed, SponsorSought, StateFetched, Exchanged, StepLeft>;
+
+  enum class Next : std::uint8_t {
+    // A detour goes on, and the next event is:
+    replay,        // Replayed
+    listen,        // Replayed, as a listener
+    seek_sponsor,  // SponsorSought
+    fetch_state,   // StateFetched
+    exchange,      // Exchanged
+    // The step ends, and StepLeft follows:
+    rounds,
+    take_replay,  // with the replay's state
+    report,       // with what the detour has brought, if anything
+    // No event follows:
     back,            // to the caller, who prepares the step anew
     back_when_idle,  // the same, once no step is under way
   };
-  Route route(const Step& step, const Moment& moment);
-  void step_left() { --under_way_; }
+  struct Actions {
+    Next next = Next::back;
+    bool waits = false;         // first, for the replay's next answer
+    bool stands_aside = false;  // first: it leaves the fleet, and stops serving
+    bool asks_for_longer_period = false;
+  };
+  Actions on(const Event& event, const Moment& moment);
   bool is_idle() const { return under_way_ == 0; }
 
   // --- a member ---
@@ -65,51 +111,14 @@ class Attendance {
   };
   // `differs`: the group has found this replica behind or ahead of its own.
   Duties step_ended(const StepReport& report, bool differs, const Moment& moment);
-  void closing_step_ended(Time now);
+  void closing_step_ended(Time now) { latest_closing_step_ = now; }
   // The Trainer's replica. Returns whether it is a member's, from which others can catch up.
   bool note(const RunState& replica, const Moment& moment);
   // Whether a peer outside the rounds may still ask for the run's final state.
   bool expects_late_peer(Time now) const;
 
-  // --- a detour ---
-
-  struct Arrival {
-    bool is_outside = false;   // it follows, or it is to download the run's final state
-    bool has_come_in = false;  // it was outside
-    bool goes_on = false;      // nothing has changed, so the step goes on to its rounds
-  };
-  // Whether a peer that starts with this replica makes a detour. If so, joined() ends it.
-  bool joins(const RunState& own, const Moment& moment);
-  Arrival joined(bool has_state, const Moment& moment);
-  void begin_detour(const Moment& moment);
-  void stand_aside();
-  Arrival end_detour(bool has_state, const Moment& moment);
-
-  // --- its replay ---
-
-  bool is_replaying() const { return detour_.phase == Phase::replaying; }
-  bool goes_on_replaying(const Moment& moment) const;
-  // `has_begun`: the replay has had a donor.
-  void seek_donor(bool has_begun, Time now);
-  // After each attempt.
-  bool seeks_donor_again(bool has_donor, const Moment& moment);
-  // The members make results faster than the replay gets them.
-  void fell_behind() { detour_.phase = Phase::seeking_sponsor; }
-  // From now on it listens to the members' steps.
-  void came_near(Duration longest_wait, Time now);
-  // Whether the replay's state is to be taken now. `step`: Replay::step(). `awaited_after`: the
-  // last step that the members make without this peer, once they have heard of it.
-  bool takes_state(std::optional<std::uint64_t> step, std::optional<std::uint64_t> awaited_after,
-                   Time now);
-
   // --- a follower ---
 
-  // Whether to ask for a sponsor, or for another one.
-  bool tries_sponsor(const Moment& moment);
-  void began_to_follow(Time now);
-  // Whether it gives up its sponsor to catch up. `cycle` and `period`: as in Follower.
-  // `is_worth_it`: its site adds more than the members would lose by a period of that cycle.
-  bool stops_following(Duration cycle, Duration period, Time now, bool is_worth_it = false);
   // Its steps do not run ahead of the members'. Without a link, the exchange is to fail instead.
   static bool skips_exchange(std::uint64_t step, bool is_linked, const Moment& moment) {
     return moment.newest_step < step && is_linked;
@@ -120,13 +129,15 @@ class Attendance {
   enum class Phase : std::uint8_t {
     none,
     replaying,
+    listening,
     seeking_sponsor,
     brought_state,  // it is over, but the caller has not prepared a step from that state yet
   };
   struct Detour {
     Phase phase = Phase::none;
-    Time seeks_donor_since{};
-    Time seeks_donor_until{};
+    bool is_start = false;
+    std::optional<Time> lacks_donor_since{};
+    std::optional<std::uint64_t> first_goal{};
     Time near_since{};  // plus the time without a donor, which says nothing about the link
     Duration longest_wait{0};
     bool was_level = false;  // so its link is fast enough, and only the members did not wait
@@ -135,7 +146,21 @@ class Attendance {
 
   bool is_ending(const Moment& moment) const;
   bool must_stay(Time now) const { return now < stays_until_; }
-  bool needs_detour(const Step& step, const Moment& moment) const;
+  bool needs_detour(const StepAsked& step, const Moment& moment) const;
+  Actions take(const StepAsked& step, const Moment& moment);
+  Actions take(const Started& start, const Moment& moment);
+  Actions take(const Replayed& replay, const Moment& moment);
+  Actions take(const SponsorSought& sponsor, const Moment& moment);
+  Actions take(const StateFetched& state, const Moment& moment);
+  Actions take(const Exchanged& exchange, const Moment& moment);
+  Actions take(const StepLeft& step, const Moment& moment);
+  Actions begin_detour(const Moment& moment, bool is_start = false);
+  Actions come_near(const Replayed& replay, const Moment& moment);
+  Actions draw_level(const Replayed& replay, const Moment& moment);
+  Actions fall_behind(const Moment& moment);
+  Actions seek_sponsor(const Moment& moment);
+  Actions end_with_state(Next next, const Moment& moment);
+  Actions end_without_state(const Moment& moment);
 
   std::uint32_t fragments_;
   std::uint64_t last_step_;  // 0: the run has no end

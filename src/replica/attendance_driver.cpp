@@ -39,19 +39,22 @@ Duration without_round_trips(Duration cycle, const RunPlan& plan, const Network&
 }  // namespace
 
 AttendanceDriver::AttendanceDriver(Network& network, const RunPlan& plan, Averager& averager,
-                                   MemberProgress& progress, const Donor& donor,
+                                   MemberProgress& progress, StepRunner& steps, const Donor& donor,
                                    const std::string& site)
     : network_(network),
       averager_(averager),
       progress_(progress),
+      steps_(steps),
       layout_(plan),
-      reunion_(network, averager, donor, layout_.plan()),
+      history_(plan),
+      reunion_(network, donor, history_),
       sites_(network, site, plan.changes),
-      server_(
-          network, layout_, [this](const PeerId& peer) { return reunion_.keeps_anchor_for(peer); },
-          [this] { return replayer_ ? &replayer_->replay() : nullptr; }),
+      server_(network, layout_, history_,
+              [this] { return replayer_ ? &replayer_->replay() : nullptr; }),
       attendance_(plan),
-      idle_(network.loop()) {}
+      idle_(network.loop()) {
+  steps.set_keeper(*this);
+}
 
 Attendance::Moment AttendanceDriver::moment() const {
   return {.now = now(),
@@ -67,7 +70,8 @@ bool AttendanceDriver::is_site_worth(double period_in_steps) const {
 
 void AttendanceDriver::note(const RunState& replica) {
   if (!is_replica(layout_.plan(), replica)) return;
-  if (attendance_.note(replica, moment())) server_.log().note(replica);
+  if (attendance_.note(replica, moment()))
+    history_.note(replica, attendance_.footing().apart_from());
 }
 
 bool AttendanceDriver::expects_late_peer() const {
@@ -81,43 +85,61 @@ std::optional<DownloadProgress> AttendanceDriver::download_progress() const {
 
 // --- steps ---
 
-Attendance::Step AttendanceDriver::step_of(const StepRequest& request) const {
-  return {.number = averager_.coming_step(request.step),
-          .is_periodic = request.submission && request.submission->provenance.tempo,
-          .overlaps = request.submission && request.submission->overlaps};
-}
-
-Task<std::optional<StepOutcome>> AttendanceDriver::divert(StepRequest request) {
-  const Attendance::Route route = attendance_.route(step_of(request), moment());
-  if (route == Attendance::Route::back) co_return StepOutcome();
-  if (route == Attendance::Route::back_when_idle) {
-    co_await idle_.wait();  // the other step has its deadlines
-    co_return StepOutcome();
-  }
-  idle_.reset();
-  if (route == Attendance::Route::rounds) co_return std::nullopt;
-  auto outcome = co_await detour(std::move(request));
-  if (outcome) leave_rounds();
-  co_return outcome;
-}
-
-void AttendanceDriver::leave_rounds() {
-  attendance_.step_left();
-  if (attendance_.is_idle()) idle_.set();
-}
-
-Reunion::Step AttendanceDriver::step_begins(const StepRequest& request, Admission& admission) {
-  averager_.note_downloads(server_.visitors());
-  Reunion::Step step = reunion_.step_begins(request);
-  if (request.submission->change.empty()) return step;
-  averager_.fleet().set_neighbors(short_names_of(sites_.proximity().neighbors()));
-  admission.introduce(step.news, server_.period_asked_for(), progress_.optimizer_settings());
+Attendance::StepAsked AttendanceDriver::step_of(const StepRequest& request) const {
+  Attendance::StepAsked step{
+      .number = averager_.coming_step(request.step),
+      .is_periodic = request.submission && request.submission->provenance.tempo,
+      .overlaps = request.submission && request.submission->overlaps};
+  if (!follower_) return step;
+  step.cycle = without_round_trips(follower_->cycle(), layout_.plan(), network_);
+  step.period = follower_->period();
+  step.is_worth_it = is_site_worth(seconds(follower_->cycle()) / follower_->local_step());
   return step;
 }
 
-void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& report,
-                                  Admission& admission, Review& review) {
-  reunion_.step_ended(step, report, admission, review);
+Task<StepOutcome> AttendanceDriver::average(StepRequest request) {
+  const Attendance::Event asked = step_of(request);
+  Detour detour{std::move(request)};
+  const Next next = co_await drive(asked, detour);
+  if (next == Next::back_when_idle) co_await idle_.wait();  // the other step has its deadlines
+  if (next >= Next::back) co_return StepOutcome();
+  if (next == Next::rounds) {
+    auto outcome = co_await steps_.average(std::move(detour.request));
+    detour.outcome = std::move(outcome);
+  }
+  if (!detour.outcome) detour.outcome = without_rounds(conclude(std::move(detour.state)));
+  attendance_.on(Attendance::StepLeft(), moment());
+  if (attendance_.is_idle()) idle_.set();
+  co_return *std::move(detour.outcome);
+}
+
+std::vector<StepAnchor> AttendanceDriver::step_begins(const StepRequest& request,
+                                                      Admission& admission) {
+  averager_.note_downloads(server_.visitors());
+  const Provenance& own = request.submission->provenance;
+  std::vector<StepAnchor> anchors;
+  AnchorNews news;
+  if (own.tempo && own.has_state) {
+    StepAnchor present{request.submission->state, fingerprint_of(own), own.work, request.step,
+                       own.tempo->position};
+    news = history_.step_begins(request.fragment, present);
+    anchors = history_.kept(request.fragment);
+    anchors.insert(anchors.begin(), std::move(present));
+  } else {
+    history_.forget_anchors();
+  }
+  if (request.submission->change.empty()) return anchors;
+  averager_.fleet().set_neighbors(short_names_of(sites_.proximity().neighbors()));
+  admission.introduce(std::move(news), server_.period_asked_for(), progress_.optimizer_settings());
+  return anchors;
+}
+
+void AttendanceDriver::step_ended(std::span<const StepAnchor> anchors, const StepReport& report,
+                                  const Admission& admission, Review& review) {
+  if (!anchors.empty()) {
+    reunion_.step_ended(fragment_at(layout_.plan(), anchors.front().step), anchors.front(),
+                        report.rounds.back(), admission, review);
+  }
   if (!review.provenance.tempo) {
     attendance_.closing_step_ended(now());
     return stop_serving();
@@ -127,14 +149,16 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
     review.sending +=
         review.sending * server_.fetching() / std::ssize(report.rounds.back().members);
   const double period = steps_for_links(review.provenance.tempo->costs);
-  if (is_site_worth(period) || is_lone_machine_worth(report, period) || server_.fetching() > 0)
-    averager_.fleet().excuse_link();
+  // A listener's link has no part in that period.
+  const bool is_worth_it =
+      !review.has_listened && (is_site_worth(period) || is_lone_machine_worth(report, period));
+  if (is_worth_it || server_.fetching() > 0) averager_.fleet().excuse_link();
   const Attendance::Duties duties =
       attendance_.step_ended(report, review.is_behind || review.is_ahead, moment());
   if (duties.shares_result && !admission.was_repaired()) {
-    server_.log().add(report.step, review.mean, now());
+    history_.add_result(report.step, review.mean, now());
   } else {
-    server_.log().forget_until(report.step);
+    history_.forget_results_until(report.step);
   }
   server_.set_open(duties.serves);
   if (!duties.keeps_follower) server_.dismiss_follower();
@@ -145,62 +169,64 @@ void AttendanceDriver::step_ended(const Reunion::Step& step, const StepReport& r
 // --- a detour ---
 
 Task<Review> AttendanceDriver::join(RunState own) {
-  if (!is_replica(layout_.plan(), own) || !attendance_.joins(own, moment())) co_return Review();
-  auto state = co_await return_to_run();
-  const Attendance::Arrival arrival = attendance_.joined(state.has_value(), moment());
-  Review review = conclude(arrival, std::move(state));
+  if (!is_replica(layout_.plan(), own)) co_return Review();
+  const Attendance::Event started = Attendance::Started{own.work};
+  history_.set_base(std::move(own));
+  Detour detour;
+  const Next next = co_await drive(started, detour);
+  history_.set_base({});
+  if (next == Next::back) co_return Review();
+  Review review = conclude(std::move(detour.state));
   // A plain download follows, which nobody is to wait for.
   if (!review.run_state && averager_.fleet().listens()) averager_.fleet().withdraw();
   co_return review;
 }
 
-Task<std::optional<StepOutcome>> AttendanceDriver::detour(StepRequest request) {
-  position_ = request.submission->provenance.tempo.value_or(Tempo()).position;
-  if (attendance_.state() == Attendance::State::following) {
-    auto outcome = co_await follow(*follower_, std::move(request));
-    if (outcome) co_return outcome;
-    follower_.reset();
+Task<Attendance::Next> AttendanceDriver::drive(Attendance::Event event, Detour& detour) {
+  Attendance::Actions actions = attendance_.on(event, moment());
+  if (!attendance_.is_idle()) idle_.reset();
+  if (actions.next == Next::replay) begin_replay(detour.request);
+  while (actions.next < Next::rounds) {
+    server_.set_open(false);
+    if (actions.stands_aside) stand_aside();
+    const Attendance::Event outcome = co_await perform(actions, detour);
+    actions = attendance_.on(outcome, moment());
+    if (replayer_ && actions.next > Next::listen)
+      detour.state = end_replay(actions.next == Next::take_replay);
+    const bool follows = attendance_.state() == Attendance::State::following;
+    if (!follows && actions.next != Next::fetch_state) follower_.reset();
   }
-  auto state = co_await return_to_run();
-  const Attendance::Arrival arrival = attendance_.end_detour(state.has_value(), moment());
-  if (arrival.goes_on) co_return std::nullopt;
-  co_return without_rounds(conclude(arrival, std::move(state)));
+  co_return actions.next;
 }
 
-Task<std::optional<RunState>> AttendanceDriver::return_to_run() {
-  server_.set_open(false);
-  attendance_.begin_detour(moment());
-  if (attendance_.is_replaying()) {
-    auto replayed = co_await replay();
-    if (replayed) co_return replayed;
-  }
-  auto state = co_await begin_to_follow();
-  if (!state) follower_.reset();
-  co_return state;
+Task<Attendance::Event> AttendanceDriver::perform(const Attendance::Actions& actions,
+                                                  Detour& detour) {
+  if (actions.next == Next::seek_sponsor) return seek_sponsor();
+  if (actions.next == Next::fetch_state) return fetch_state(detour);
+  if (actions.next == Next::exchange) return exchange(detour);
+  return replay(actions);
 }
 
-Review AttendanceDriver::conclude(Attendance::Arrival arrival, std::optional<RunState> state) {
-  if (state && !arrival.is_outside) averager_.resume_after(state->step);
-  if (!arrival.is_outside) progress_.turn_to(Activity::training);
-  if (state) stop_serving();
+Review AttendanceDriver::conclude(std::optional<RunState> state) {
   Review review;
-  review.is_outside = arrival.is_outside;
-  if (state) {
-    std::vector<PeerId> linked;
-    for (const Contact& peer : network_.connected_peers()) linked.push_back(peer.id);
-    reunion_.state_replaced(linked, review);
-  }
+  review.is_outside = attendance_.state() != Attendance::State::member;
+  if (state && !review.is_outside) averager_.resume_after(state->step);
+  if (!review.is_outside) progress_.turn_to(Activity::training);
+  if (!state) return review;
+  stop_serving();
+  reunion_.state_replaced(review);
   review.run_state = std::move(state);
   return review;
 }
 
 void AttendanceDriver::stop_serving() {
   server_.dismiss_follower();
-  server_.log().clear();
+  history_.forget_replica();
+  history_.set_base({});
 }
 
+// The replay or the follower has taken what it needs of the base.
 void AttendanceDriver::stand_aside() {
-  attendance_.stand_aside();
   stop_serving();
   averager_.fleet().withdraw();
   progress_.turn_to(Activity::downloading,
@@ -209,120 +235,100 @@ void AttendanceDriver::stand_aside() {
 
 // --- its replay ---
 
-Task<std::optional<RunState>> AttendanceDriver::replay() {
-  Replay::Start start{attendance_.footing().base(), attendance_.footing().work(), position_,
-                      reunion_.can_merge()};
-  Replayer& replayer = replayer_.emplace(network_, layout_, std::move(start),
-                                         [this] { return sites_.proximity().likely_neighbors(); });
+void AttendanceDriver::begin_replay(const StepRequest& request) {
+  const auto tempo = request.submission ? request.submission->provenance.tempo : std::nullopt;
+  Replay::Start start{history_.base(), attendance_.footing().work(), tempo ? tempo->position : 0,
+                      history_.keeps_any()};
+  replayer_.emplace(network_, layout_, std::move(start),
+                    [this] { return sites_.proximity().likely_neighbors(); });
+}
+
+Task<Attendance::Event> AttendanceDriver::replay(Attendance::Actions actions) {
+  Replay& replay = replayer_->replay();
+  if (actions.asks_for_longer_period) replay.ask_for_longer_period();
+  if (actions.waits) co_await replayer_->await_news();
+  const Time began = now();
+  const bool waits_for_donor = replay.waits_for_donor(began);
+  const bool has_donor = co_await replayer_->find_donor();
+  Attendance::Replayed news{has_donor, waits_for_donor, now() - began};
+  if (!has_donor) co_return news;
+  if (actions.next == Next::listen) news.goal = listen(replay);
+  news.pace = pace_of(replay);
+  news.is_near = replay.is_near();
+  news.longest_wait = replay.longest_wait(network_.usual_round_trip());
+  news.step = replay.step();
+  co_return news;
+}
+
+// The kept anchors are no ancestors of downloaded weights, which may be those of another side.
+std::optional<RunState> AttendanceDriver::end_replay(bool takes_state) {
+  Replay& replay = replayer_->replay();
   std::optional<RunState> state;
-  const bool is_near = co_await come_near(replayer);
-  if (is_near) {
-    const bool is_level = co_await draw_level(replayer);
-    if (is_level) downloaded_ = replayer.replay().progress(now());
-    if (is_level) state = replayer.replay().take();
+  bytes_of_weights_ += replay.bytes_of_weights();
+  if (takes_state) {
+    downloaded_ = replay.progress(now());
+    state = replay.take();
+    if (replay.bytes_of_weights() > 0) history_.forget_anchors();
+    history_.replayed();
   }
-  if (state && replayer.replay().bytes_of_weights() > 0) reunion_.forget_anchors();
-  if (state && reunion_.can_merge()) reunion_.replayed_from(attendance_.footing().base());
-  bytes_of_weights_ += replayer.replay().bytes_of_weights();
   replayer_.reset();
-  co_return state;
-}
-
-Task<bool> AttendanceDriver::keep_donor(Replayer& replayer) {
-  attendance_.seek_donor(replayer.replay().waits_for_donor(now()), now());
-  while (true) {
-    const bool has_donor = co_await replayer.find_donor();
-    if (!attendance_.seeks_donor_again(has_donor, moment())) co_return has_donor;
-    co_await replayer.await_news();
-  }
-}
-
-Task<bool> AttendanceDriver::come_near(Replayer& replayer) {
-  while (attendance_.goes_on_replaying(moment())) {
-    const bool has_donor = co_await keep_donor(replayer);
-    if (!has_donor || replayer.replay().is_near()) co_return has_donor;
-    if (attendance_.state() == Attendance::State::member) stand_aside();
-    co_await replayer.await_news();
-    if (replayer.replay().is_too_slow(network_.usual_round_trip(), now()))
-      give_up_or_slow_down(replayer.replay());
-  }
-  co_return false;
+  return state;
 }
 
 // The machines of a site share their link while they catch up, but not in the rounds. The download
 // delays the probes, so the site may not be known yet.
-void AttendanceDriver::give_up_or_slow_down(Replay& replay) {
+Attendance::Pace AttendanceDriver::pace_of(const Replay& replay) const {
+  using enum Attendance::Pace;
+  if (!replay.is_too_slow(network_.usual_round_trip(), now())) return sufficient;
   const auto machines = static_cast<double>(sites_.proximity().neighbors().size() + 1);
   const double steps = replay.steps_for_results(now());
-  if (is_site_worth(steps / machines)) return replay.ask_for_longer_period();
-  if (std::isinf(steps) || !sites_.proximity().is_measuring()) attendance_.fell_behind();
+  if (is_site_worth(steps / machines)) return needs_longer_period;
+  return std::isinf(steps) || !sites_.proximity().is_measuring() ? hopeless : sufficient;
 }
 
-// Nobody waits for a listener, so it may take its time for as long as its goal hardly moves.
-Task<bool> AttendanceDriver::draw_level(Replayer& replayer) {
-  Replay& replay = replayer.replay();
-  const Duration longest = replay.longest_wait(network_.usual_round_trip());
-  attendance_.came_near(longest, now());
-  std::optional<std::uint64_t> first_goal;
-  while (attendance_.goes_on_replaying(moment())) {
-    const bool has_donor = co_await keep_donor(replayer);
-    if (!has_donor) break;
-    averager_.fleet().set_neighbors(short_names_of(sites_.proximity().neighbors()));
-    averager_.fleet().listen();
-    std::optional<std::uint64_t> goal = averager_.fleet().listens_after();
-    if (goal) goal = std::max(*goal, averager_.steps_begun());
-    if (goal) replay.stop_at(*goal);
-    if (!first_goal) first_goal = goal;
-    if (goal && *goal <= *first_goal + layout_.plan().fragments && !replay.step())
-      attendance_.came_near(longest, now());
-    if (attendance_.takes_state(replay.step(), goal, now())) co_return true;
-    co_await replayer.await_news();
-  }
-  if (!attendance_.is_replaying()) stand_aside();
-  co_return false;
+std::optional<std::uint64_t> AttendanceDriver::listen(Replay& replay) {
+  averager_.fleet().set_neighbors(short_names_of(sites_.proximity().neighbors()));
+  averager_.fleet().listen();
+  const std::optional<std::uint64_t> after = averager_.fleet().listens_after();
+  if (!after) return std::nullopt;
+  const std::uint64_t goal = std::max(*after, averager_.steps_begun());
+  replay.stop_at(goal);
+  return goal;
 }
 
 // --- a follower ---
 
-Task<std::optional<RunState>> AttendanceDriver::begin_to_follow() {
-  while (attendance_.tries_sponsor(moment())) {
-    Follower& follower = follower_.emplace(network_, layout_);
-    RunState own = attendance_.footing().base();
-    const bool has_sponsor = co_await follower.find_sponsor(std::move(own));
-    if (!has_sponsor) break;
-    stand_aside();
-    auto state = co_await follower.first_state();
-    if (!state) continue;
-    attendance_.began_to_follow(now());
-    progress_.turn_to(Activity::following, [this] {
-      const Duration cycle = follower_ ? follower_->cycle() : Duration{0};
-      return fmt::format("its link needs {:.1f} s to exchange the model", seconds(cycle));
-    });
-    co_return state;
-  }
-  co_return std::nullopt;
+Task<Attendance::Event> AttendanceDriver::seek_sponsor() {
+  follower_.emplace(network_, layout_);
+  RunState own = history_.base();
+  const bool is_found = co_await follower_->find_sponsor(std::move(own));
+  co_return Attendance::SponsorSought{is_found};
 }
 
-// Nothing if this peer follows that sponsor no longer.
-Task<std::optional<StepOutcome>> AttendanceDriver::follow(Follower& follower, StepRequest request) {
-  const Duration period = follower.period();
-  const bool is_worth_it = is_site_worth(seconds(follower.cycle()) / follower.local_step());
-  const Duration sending = without_round_trips(follower.cycle(), layout_.plan(), network_);
-  if (attendance_.stops_following(sending, period, now(), is_worth_it)) {
-    co_return std::nullopt;
-  }
+Task<Attendance::Event> AttendanceDriver::fetch_state(Detour& detour) {
+  auto state = co_await follower_->first_state();
+  if (!state) co_return Attendance::StateFetched{false};
+  detour.state = std::move(state);
+  progress_.turn_to(Activity::following, [this] {
+    const Duration cycle = follower_ ? follower_->cycle() : Duration{0};
+    return fmt::format("its link needs {:.1f} s to exchange the model", seconds(cycle));
+  });
+  co_return Attendance::StateFetched{true};
+}
+
+Task<Attendance::Event> AttendanceDriver::exchange(Detour& detour) {
+  const std::uint64_t step = detour.request.step;
   const Time later = now() + follower_waits_for_step;
-  co_await averager_.await_newer_step(request.step - 1, later);
-  if (Attendance::skips_exchange(request.step, network_.connected(follower.sponsor()), moment())) {
-    Review review;
-    review.is_outside = true;
-    co_return without_rounds(std::move(review));
-  }
-  const Time earliest_end = now() + attendance_.shortest_exchange(period);
-  auto outcome = co_await follower.exchange(std::move(request));
-  if (outcome) progress_.step_ended(*outcome);
-  if (outcome) co_await network_.loop().sleep_until(earliest_end);
-  co_return outcome;
+  co_await averager_.await_newer_step(step - 1, later);
+  if (Attendance::skips_exchange(step, network_.connected(follower_->sponsor()), moment()))
+    co_return Attendance::Exchanged{true};
+  const Time earliest_end = now() + attendance_.shortest_exchange(follower_->period());
+  auto outcome = co_await follower_->exchange(std::move(detour.request));
+  if (!outcome) co_return Attendance::Exchanged{false};
+  progress_.step_ended(*outcome);
+  detour.outcome = std::move(outcome);
+  co_await network_.loop().sleep_until(earliest_end);
+  co_return Attendance::Exchanged{true};
 }
 
 }  // namespace moshpit

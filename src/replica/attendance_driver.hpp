@@ -10,6 +10,7 @@
 #include "average/averager.hpp"
 #include "average/site_finder.hpp"
 #include "peer/member_progress.hpp"
+#include "peer/step_runner.hpp"
 #include "replica/attendance.hpp"
 #include "replica/follower.hpp"
 #include "replica/replayer.hpp"
@@ -18,53 +19,65 @@
 
 namespace moshpit {
 
-class AttendanceDriver {
+class AttendanceDriver final : private StepRunner::Keeper {
  public:
   AttendanceDriver(Network& network, const RunPlan& plan, Averager& averager,
-                   MemberProgress& progress, const Donor& donor, const std::string& site);
+                   MemberProgress& progress, StepRunner& steps, const Donor& donor,
+                   const std::string& site);
 
   // The Trainer's state, after each step and after each load.
   void note(const RunState& replica);
   // For a peer that starts. The review has no run_state if no member can give one in this way.
   Task<Review> join(RunState own);
 
-  // What becomes of a step instead of its rounds. If nothing, the caller makes them, and then calls
-  // leave_rounds().
-  Task<std::optional<StepOutcome>> divert(StepRequest request);
-  void leave_rounds();
-  Reunion::Step step_begins(const StepRequest& request, Admission& admission);
-  Reunion& reunion() { return reunion_; }
-  void step_ended(const Reunion::Step& step, const StepReport& report, Admission& admission,
-                  Review& review);
+  // As Participant::average().
+  Task<StepOutcome> average(StepRequest request);
+  History& history() { return history_; }
+  void state_downloaded() { reunion_.state_downloaded(); }
 
   std::optional<DownloadProgress> download_progress() const;
-  // In its replays and merges.
-  std::uint64_t bytes_of_weights() const { return bytes_of_weights_ + reunion_.bytes_of_weights(); }
+  // In its replays.
+  std::uint64_t bytes_of_weights() const { return bytes_of_weights_; }
   // Whether a peer outside the rounds may be about to ask for the run's final state.
   bool expects_late_peer() const;
 
  private:
+  using Next = Attendance::Next;
+  struct Detour {
+    StepRequest request{};  // empty for a peer that starts
+    std::optional<RunState> state{};
+    std::optional<StepOutcome> outcome{};
+  };
+
+  std::vector<StepAnchor> step_begins(const StepRequest& request, Admission& admission) override;
+  void step_ended(std::span<const StepAnchor> anchors, const StepReport& report,
+                  const Admission& admission, Review& review) override;
+
   Time now() const { return network_.loop().now(); }
   Attendance::Moment moment() const;
   bool is_site_worth(double period_in_steps) const;
-  void give_up_or_slow_down(Replay& replay);
-  Attendance::Step step_of(const StepRequest& request) const;
-  Task<std::optional<StepOutcome>> detour(StepRequest request);
-  Task<std::optional<RunState>> return_to_run();
-  Review conclude(Attendance::Arrival arrival, std::optional<RunState> state);
+  Attendance::StepAsked step_of(const StepRequest& request) const;
+  // Until Attendance says how the step ends.
+  Task<Next> drive(Attendance::Event event, Detour& detour);
+  Task<Attendance::Event> perform(const Attendance::Actions& actions, Detour& detour);
+  Review conclude(std::optional<RunState> state);
   void stop_serving();
   void stand_aside();
-  Task<std::optional<RunState>> replay();
-  Task<bool> keep_donor(Replayer& replayer);
-  Task<bool> come_near(Replayer& replayer);
-  Task<bool> draw_level(Replayer& replayer);
-  Task<std::optional<RunState>> begin_to_follow();
-  Task<std::optional<StepOutcome>> follow(Follower& follower, StepRequest request);
+  Task<Attendance::Event> replay(Attendance::Actions actions);
+  void begin_replay(const StepRequest& request);
+  std::optional<RunState> end_replay(bool takes_state);
+  Attendance::Pace pace_of(const Replay& replay) const;
+  std::optional<std::uint64_t> listen(Replay& replay);
+  Task<Attendance::Event> seek_sponsor();
+  Task<Attendance::Event> fetch_state(Detour& detour);
+  Task<Attendance::Event> exchange(Detour& detour);
 
   Network& network_;
   Averager& averager_;
   MemberProgress& progress_;
+  StepRunner& steps_;
   ReplicaLayout layout_;
+  History history_;
   Reunion reunion_;
   SiteFinder sites_;
   ReplicaServer server_;
@@ -73,8 +86,7 @@ class AttendanceDriver {
   std::optional<Follower> follower_;
   std::optional<DownloadProgress> downloaded_;
   std::uint64_t bytes_of_weights_ = 0;
-  std::uint64_t position_ = 0;  // this peer's, at its latest request
-  Event idle_;                  // set when the last step under way has left
+  Event idle_;  // set when the last step under way has left
 };
 
 }  // namespace moshpit

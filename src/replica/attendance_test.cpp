@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 // One peer in a run of four members, two fragments and 100 steps. It has made step 1 with them.
 class Attending : public testing::Test {
  protected:
-  using Route = Attendance::Route;
+  using Next = Attendance::Next;
   using State = Attendance::State;
 
   Attending() { make_step(1); }
@@ -32,51 +32,63 @@ class Attending : public testing::Test {
     round.members.resize(4);
     for (std::size_t i = 0; i < present; ++i) round.view.set(i);
     const Attendance::Duties duties = peer.step_ended({step, {round}}, differs, at);
-    peer.step_left();
+    leave();
     return duties;
   }
 
-  Route begin_step(std::uint64_t step) { return peer.route({.number = step}, at); }
+  Next on(const Attendance::Event& event) { return peer.on(event, at).next; }
+  Next begin_step(std::uint64_t step) { return on(Attendance::StepAsked{step}); }
+  void leave() { on(Attendance::StepLeft()); }
 
   Attendance::Duties make_step(std::uint64_t step, std::size_t present = 4, bool differs = false) {
-    EXPECT_EQ(begin_step(step), Route::rounds);
+    EXPECT_EQ(begin_step(step), Next::rounds);
     return end_step(step, present, differs);
   }
 
-  void begin_detour(std::uint64_t step) {
-    EXPECT_EQ(begin_step(step), Route::detour);
-    peer.begin_detour(at);
+  Next replay(const Attendance::Replayed& news) { return on(news); }
+  Next find_sponsor(bool is_found) { return on(Attendance::SponsorSought{is_found}); }
+
+  // Nobody has more work.
+  void ask_in_vain(std::uint64_t step) {
+    EXPECT_EQ(begin_step(step), Next::replay);
+    EXPECT_EQ(replay({.has_donor = false}), Next::rounds);
   }
 
-  Attendance::Arrival end_detour(bool has_state) {
-    const Attendance::Arrival arrival = peer.end_detour(has_state, at);
-    if (!arrival.goes_on) peer.step_left();
-    return arrival;
-  }
-
-  // The members wait for one second at most.
+  // The longest wait is one second.
   void come_near() {
-    begin_detour(10);
-    peer.stand_aside();
-    peer.came_near(1s, at.now);
+    EXPECT_EQ(begin_step(10), Next::replay);
+    EXPECT_TRUE(peer.on(Attendance::Replayed(), at).stands_aside);
+    EXPECT_EQ(replay({.is_near = true, .longest_wait = 1s}), Next::listen);
+  }
+
+  void draw_level(std::uint64_t step) {
+    EXPECT_EQ(replay({.is_near = true}), Next::listen);
+    EXPECT_EQ(replay({.step = step, .goal = step}), Next::take_replay);
+    leave();
+    EXPECT_TRUE(peer.note({.step = step, .values = {}}, at));
   }
 
   void follow() {
-    EXPECT_TRUE(peer.tries_sponsor(at));
-    peer.stand_aside();
+    EXPECT_EQ(find_sponsor(true), Next::fetch_state);
     at.has_slow_link = false;
-    peer.began_to_follow(at.now);
-    EXPECT_TRUE(end_detour(true).is_outside);
+    EXPECT_EQ(on(Attendance::StateFetched{true}), Next::report);
+    leave();
   }
 
   void become_follower() {
     at.has_slow_link = true;
-    begin_detour(2);
+    EXPECT_EQ(begin_step(2), Next::seek_sponsor);
     follow();
   }
 
   // The members' period is one second.
-  bool stops_following(Duration cycle) { return peer.stops_following(cycle, 1s, at.now); }
+  bool stops_following(Duration cycle) {
+    const Next next = on(Attendance::StepAsked{.number = 30, .cycle = cycle, .period = 1s});
+    if (next != Next::exchange) return next == Next::replay;
+    EXPECT_EQ(on(Attendance::Exchanged{true}), Next::report);
+    leave();
+    return false;
+  }
 
   Attendance peer{plan()};
   Attendance::Moment at;
@@ -90,59 +102,52 @@ TEST_F(Attending, AMemberStaysInTheRoundsAndServes) {
 }
 
 TEST_F(Attending, AMissedStepPutsAPeerInDoubt) {
-  begin_detour(3);
-  EXPECT_TRUE(peer.is_replaying());
-  peer.stand_aside();
+  EXPECT_EQ(begin_step(3), Next::replay);
+  EXPECT_EQ(replay({}), Next::replay);
   EXPECT_EQ(peer.state(), State::catching_up);
   EXPECT_FALSE(peer.note({}, at));
-
-  const Attendance::Arrival arrival = end_detour(true);
-  EXPECT_TRUE(arrival.has_come_in && !arrival.is_outside);
-  EXPECT_TRUE(peer.note({.step = 7, .values = {}}, at));
+  draw_level(7);
   EXPECT_TRUE(make_step(8).serves);
 }
 
 TEST_F(Attending, AStepWithoutMostMembersPutsAPeerInDoubt) {
   EXPECT_FALSE(make_step(2, 2).shares_result);
-  begin_detour(3);
-  EXPECT_TRUE(end_detour(false).goes_on);  // nobody has more work
+  ask_in_vain(3);
   EXPECT_TRUE(end_step(3).shares_result);
-  EXPECT_EQ(begin_step(4), Route::rounds);
+  EXPECT_EQ(begin_step(4), Next::rounds);
 }
 
 // The members have moved on to another fragment while it asked, so the step came back.
 TEST_F(Attending, APeerThatHasAskedInVainGoesStraightToItsNextStep) {
-  begin_detour(10);
-  EXPECT_TRUE(end_detour(false).goes_on);
-  peer.step_left();
-  EXPECT_EQ(begin_step(12), Route::rounds);
-  peer.step_left();
+  ask_in_vain(10);
+  leave();
+  EXPECT_EQ(begin_step(12), Next::rounds);
+  leave();
   at.now += 2s;
-  EXPECT_EQ(begin_step(50), Route::detour);
+  EXPECT_EQ(begin_step(50), Next::replay);
 }
 
 TEST_F(Attending, APeerWithoutCompanyAsksNobody) {
   at.has_company = false;
-  EXPECT_EQ(begin_step(5), Route::rounds);
+  EXPECT_EQ(begin_step(5), Next::rounds);
 }
 
 TEST_F(Attending, AStepUnderWayIsNotAMissedOne) {
-  EXPECT_EQ(begin_step(2), Route::rounds);
-  EXPECT_EQ(begin_step(3), Route::rounds);
+  EXPECT_EQ(begin_step(2), Next::rounds);
+  EXPECT_EQ(begin_step(3), Next::rounds);
 }
 
 TEST_F(Attending, ADetourOverlapsWithNoStep) {
-  EXPECT_EQ(begin_step(2), Route::rounds);
-  EXPECT_EQ(begin_step(5), Route::back_when_idle);
+  EXPECT_EQ(begin_step(2), Next::rounds);
+  EXPECT_EQ(begin_step(5), Next::back_when_idle);
   end_step(2);
 
-  begin_detour(5);
-  EXPECT_EQ(begin_step(4), Route::back_when_idle);
-  end_detour(true);
-  peer.note({.step = 5, .values = {}}, at);
-  EXPECT_EQ(peer.route({.number = 6, .overlaps = true}, at), Route::back);
-  EXPECT_EQ(begin_step(6), Route::rounds);
-  EXPECT_EQ(peer.route({.number = 7, .overlaps = true}, at), Route::rounds);
+  EXPECT_EQ(begin_step(5), Next::replay);
+  EXPECT_EQ(begin_step(4), Next::back_when_idle);
+  draw_level(5);
+  EXPECT_EQ(on(Attendance::StepAsked{.number = 6, .overlaps = true}), Next::back);
+  EXPECT_EQ(begin_step(6), Next::rounds);
+  EXPECT_EQ(on(Attendance::StepAsked{.number = 7, .overlaps = true}), Next::rounds);
 }
 
 TEST_F(Attending, OnlyAProvenReplicaIsServed) {
@@ -154,85 +159,81 @@ TEST_F(Attending, OnlyAProvenReplicaIsServed) {
 TEST_F(Attending, ASponsorThatIsApartForAPeriodDismissesItsFollower) {
   EXPECT_TRUE(make_step(2, 1).keeps_follower);
   for (const std::uint64_t step : {3U, 4U}) {
-    begin_detour(step);
-    end_detour(false);
+    ask_in_vain(step);
     EXPECT_EQ(end_step(step, 1).keeps_follower, step == 3);
   }
 }
 
 TEST_F(Attending, ASlowLinkLeavesTheRoundsWithoutAReplay) {
-  at.has_slow_link = true;
-  begin_detour(2);
-  EXPECT_FALSE(peer.is_replaying());
-  follow();
+  become_follower();
   EXPECT_EQ(peer.state(), State::following);
-  EXPECT_EQ(begin_step(3), Route::detour);
+  EXPECT_EQ(begin_step(3), Next::exchange);
 }
 
 TEST_F(Attending, APeerWithoutASponsorStaysInTheRoundsForAWhile) {
   at.has_slow_link = true;
-  begin_detour(2);
-  for (int tries = 0; tries < 3; ++tries) EXPECT_TRUE(peer.tries_sponsor(at));
-  EXPECT_FALSE(peer.tries_sponsor(at));
-  EXPECT_TRUE(end_detour(false).goes_on);
+  EXPECT_EQ(begin_step(2), Next::seek_sponsor);
+  EXPECT_EQ(find_sponsor(false), Next::rounds);
   end_step(2);
 
   at.now += 9s;
   EXPECT_FALSE(make_step(3).serves);
   at.now += 1s;
-  EXPECT_EQ(begin_step(4), Route::detour);
+  EXPECT_EQ(begin_step(4), Next::seek_sponsor);
+  for (const Next next : {Next::seek_sponsor, Next::seek_sponsor, Next::report}) {
+    EXPECT_EQ(find_sponsor(true), Next::fetch_state);
+    EXPECT_EQ(on(Attendance::StateFetched{false}), next);
+  }
 }
 
 // As after a freeze, when the others have closed their links.
 TEST_F(Attending, APeerThatCouldAskNobodySeeksASponsorAgain) {
   at.has_slow_link = true;
-  begin_detour(2);
+  EXPECT_EQ(begin_step(2), Next::seek_sponsor);
   at.has_company = false;
-  EXPECT_TRUE(end_detour(false).goes_on);
+  EXPECT_EQ(find_sponsor(false), Next::rounds);
   end_step(2, 0);
   at.has_company = true;
-  EXPECT_EQ(begin_step(3), Route::detour);
+  EXPECT_EQ(begin_step(3), Next::seek_sponsor);
 }
 
 TEST_F(Attending, AReplayWaitsForADonorOnlyOnceItHasBegun) {
-  begin_detour(10);
-  peer.seek_donor(false, at.now);
-  EXPECT_FALSE(peer.seeks_donor_again(false, at));
-
-  peer.seek_donor(true, at.now);
+  come_near();
+  const Attendance::Replayed lost{.has_donor = false, .waits_for_donor = true};
+  EXPECT_EQ(replay(lost), Next::listen);
   at.now += 9s;
-  EXPECT_TRUE(peer.seeks_donor_again(false, at));
+  EXPECT_EQ(replay(lost), Next::listen);
   at.now += 1s;
-  EXPECT_FALSE(peer.seeks_donor_again(false, at));
+  EXPECT_EQ(replay(lost), Next::report);
+  leave();
+  ask_in_vain(20);
 }
 
 TEST_F(Attending, AReplayEndsAtTheStepAfterWhichTheMembersWait) {
   come_near();
-  EXPECT_FALSE(peer.takes_state(12, std::nullopt, at.now));
-  EXPECT_FALSE(peer.takes_state(12, 13, at.now));
-  EXPECT_TRUE(peer.takes_state(13, 13, at.now));
+  EXPECT_EQ(replay({.step = 12}), Next::listen);
+  EXPECT_EQ(replay({.step = 12, .goal = 13}), Next::listen);
+  EXPECT_EQ(replay({.step = 13, .goal = 13}), Next::take_replay);
 }
 
 TEST_F(Attending, ALevelPeerJoinsMembersThatDoNotWait) {
   come_near();
-  EXPECT_FALSE(peer.takes_state(12, std::nullopt, at.now + 1500ms));
-  EXPECT_TRUE(peer.is_replaying());
-  EXPECT_TRUE(peer.takes_state(14, std::nullopt, at.now + 2500ms));
-  end_detour(true);
-  EXPECT_EQ(begin_step(20), Route::rounds);  // in doubt, but it stays
+  at.now += 1500ms;
+  EXPECT_EQ(replay({.step = 12}), Next::listen);
+  at.now += 1s;
+  EXPECT_EQ(replay({.step = 14}), Next::take_replay);
+  leave();
+  EXPECT_EQ(begin_step(20), Next::rounds);  // in doubt, but it stays
 }
 
 TEST_F(Attending, APeerThatCannotDrawLevelSeeksASponsor) {
   come_near();
-  peer.seek_donor(true, at.now);
-  at.now += 5s;  // without a donor, which does not count
-  EXPECT_FALSE(peer.seeks_donor_again(true, at));
-  EXPECT_FALSE(peer.takes_state(std::nullopt, 13, at.now + 1s));
-  EXPECT_FALSE(peer.tries_sponsor(at));
-
-  EXPECT_FALSE(peer.takes_state(std::nullopt, 13, at.now + 1100ms));
-  EXPECT_FALSE(peer.goes_on_replaying(at));
-  EXPECT_TRUE(peer.tries_sponsor(at));
+  at.now += 3s;
+  EXPECT_EQ(replay({.goal = 13}), Next::listen);  // its goal has not moved yet
+  at.now += 6s;
+  EXPECT_EQ(replay({.sought = 5s, .goal = 20}), Next::listen);  // that time does not count
+  at.now += 100ms;
+  EXPECT_EQ(replay({.goal = 20}), Next::seek_sponsor);
 }
 
 TEST_F(Attending, AFollowerReturnsWhenItsLinkIsFastEnough) {
@@ -242,9 +243,7 @@ TEST_F(Attending, AFollowerReturnsWhenItsLinkIsFastEnough) {
   EXPECT_FALSE(stops_following(2s));
   EXPECT_TRUE(stops_following(1900ms));
 
-  begin_detour(30);
-  EXPECT_TRUE(peer.is_replaying());
-  EXPECT_TRUE(end_detour(true).has_come_in);
+  draw_level(30);
   EXPECT_EQ(peer.state(), State::member);
 }
 
@@ -255,18 +254,17 @@ TEST_F(Attending, AFollowerWaitsTwiceAsLongAfterEachTrial) {
     EXPECT_FALSE(stops_following(1s));
     at.now += 1ms;
     EXPECT_TRUE(stops_following(1s));
-    begin_detour(30);
-    peer.fell_behind();
+    EXPECT_EQ(replay({.pace = Attendance::Pace::hopeless}), Next::seek_sponsor);
     follow();
   }
 }
 
 TEST_F(Attending, AFollowerThatLosesItsSponsorSeeksAnother) {
   become_follower();
-  begin_detour(3);
-  EXPECT_FALSE(peer.is_replaying());
-  EXPECT_TRUE(peer.tries_sponsor(at));
-  EXPECT_TRUE(end_detour(false).has_come_in);  // there is none
+  EXPECT_EQ(begin_step(3), Next::exchange);
+  EXPECT_EQ(on(Attendance::Exchanged{false}), Next::seek_sponsor);
+  EXPECT_EQ(find_sponsor(false), Next::report);
+  EXPECT_EQ(peer.state(), State::member);
 }
 
 TEST_F(Attending, AFollowerIsNoFasterThanTheMembers) {
@@ -280,17 +278,17 @@ TEST_F(Attending, AFollowerIsNoFasterThanTheMembers) {
 TEST_F(Attending, NoDetourBeginsAtTheEndOfTheRun) {
   at.newest_step = 100;
   at.has_slow_link = true;
-  EXPECT_FALSE(peer.joins({}, at));
-  EXPECT_EQ(begin_step(100), Route::rounds);
+  EXPECT_EQ(on(Attendance::Started()), Next::back);
+  EXPECT_EQ(begin_step(100), Next::rounds);
 }
 
 TEST_F(Attending, APeerThatIsOutsideAtTheEndStaysOutside) {
   come_near();
   at.newest_step = 100;
-  EXPECT_FALSE(peer.goes_on_replaying(at));
-  const Attendance::Arrival arrival = end_detour(false);
-  EXPECT_TRUE(arrival.is_outside && !arrival.has_come_in);
-  EXPECT_EQ(peer.route({.number = 100, .is_periodic = false}, at), Route::rounds);
+  EXPECT_EQ(replay({}), Next::report);
+  leave();
+  EXPECT_EQ(peer.state(), State::catching_up);
+  EXPECT_EQ(on(Attendance::StepAsked{.number = 100, .is_periodic = false}), Next::rounds);
 }
 
 TEST_F(Attending, ALatePeerIsExpectedForAWhileAfterAClosingStep) {

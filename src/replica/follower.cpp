@@ -25,12 +25,12 @@ Task<bool> Follower::find_sponsor(RunState own) {
   const ReplicaQuestion question{.kind = ReplicaQuestion::Kind::follow,
                                  .fingerprints = fingerprints_of(own)};
   own_ = std::move(own);
-  const std::vector<Contact> members = members_to_ask(network_);
-  for (const Contact& member : members) {
-    const Bytes answer = co_await ask_member(network_, member.id, question);
+  const std::vector<PeerId> members = members_to_ask(network_);
+  for (const PeerId& member : members) {
+    const Bytes answer = co_await ask_member(network_, member, question);
     const auto head = decode_replica_head(answer);
     if (!head || head->fingerprints.size() != layout_.plan().fragments) continue;
-    sponsor_ = member.id;
+    sponsor_ = member;
     is_mirrored_.resize(head->fingerprints.size());
     for (std::size_t i = 0; i < question.fingerprints.size(); ++i) {
       is_mirrored_[i] = question.fingerprints[i] == head->fingerprints[i];
@@ -86,8 +86,8 @@ Task<> Follower::carry_pieces(Transfer& transfer) {
 
 ReplicaQuestion Follower::question_for(std::uint32_t index, const StepRequest* request) const {
   const ReplicaLayout::Piece& piece = layout_.pieces()[index];
-  if (!piece.fragment) return {ReplicaQuestion::Kind::fetch, index};
-  ReplicaQuestion question{ReplicaQuestion::Kind::swap, index};
+  ReplicaQuestion question{
+      .kind = ReplicaQuestion::Kind::sync, .index = index, .holds_mirror = true};
   if (request == nullptr || request->weight == 0) return question;
   question.changes = ReplicaLayout::encoded(piece, request->submission->change);
   return question;

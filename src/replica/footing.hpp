@@ -28,28 +28,22 @@ class Footing {
     return is_common;
   }
 
-  // A kept base costs a copy of the parameters, so it goes when no log can reach back to it.
   void note(const RunState& replica) {
-    constexpr std::uint64_t steps_kept = 256;
     step_ = std::max(step_, replica.step);
     work_ = replica.work;
-    if (!apart_from_ || replica.step < *apart_from_) base_ = replica;
-    if (steps_apart() > steps_kept) base_ = {};
   }
 
   // Whether the members may have made steps before this one that the replica lacks.
   bool is_in_doubt(std::uint64_t step) const { return apart_from_ || step > step_ + 1; }
   std::uint64_t steps_apart() const { return apart_from_ ? step_ + 1 - *apart_from_ : 0; }
-  // The last replica that was probably the members' too, or nothing.
-  const RunState& base() const { return base_; }
-  void drop_base() { base_ = {}; }
+  // The first of the steps that this peer has made without most members.
+  std::optional<std::uint64_t> apart_from() const { return apart_from_; }
   double work() const { return work_; }
 
  private:
   std::uint64_t step_ = 0;
   std::uint64_t common_step_ = 0;
   std::optional<std::uint64_t> apart_from_;
-  RunState base_;
   double work_ = 0;
 };
 

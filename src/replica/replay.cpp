@@ -198,7 +198,7 @@ std::vector<std::pair<PeerId, ReplicaQuestion>> Replay::questions(Duration round
     piece.asked = *donor;
     awaited_ += piece.expected;
     awaited_from_[*donor] += piece.expected;
-    all.emplace_back(*donor, ReplicaQuestion{ReplicaQuestion::Kind::fetch, i, piece.step});
+    all.emplace_back(*donor, ReplicaQuestion{ReplicaQuestion::Kind::sync, i, piece.step});
     if (goal_) all.back().second.until = newest_.step;
     all.back().second.results_only = can_merge_ && layout_.pieces()[i].fragment;
   }

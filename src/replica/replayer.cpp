@@ -15,9 +15,8 @@ constexpr Duration longest_answer = std::chrono::minutes(10);
 
 }  // namespace
 
-std::vector<Contact> members_to_ask(Network& network) {
-  std::vector<Contact> members = network.connected_peers();
-  std::erase_if(members, [&](const Contact& peer) { return network.is_observer(peer.id); });
+std::vector<PeerId> members_to_ask(Network& network) {
+  std::vector<PeerId> members = network.linked_trainers();
   network.loop().random().shuffle(std::span(members));
   members.resize(std::min(members.size(), most_members_asked));
   return members;
@@ -26,7 +25,7 @@ std::vector<Contact> members_to_ask(Network& network) {
 Task<Bytes> ask_member(Network& network, PeerId member, ReplicaQuestion question) {
   const std::optional<Contact> contact = network.contact_of(member);
   if (!contact) co_return Bytes();
-  const bool is_bulk = question.kind >= ReplicaQuestion::Kind::fetch;
+  const bool is_bulk = question.kind == ReplicaQuestion::Kind::sync;
   const Protocol protocol = is_bulk ? Protocol::pieces : Protocol::replica;
   const Time deadline = network.loop().now() + longest_answer;
   Bytes bytes = encode(question);
@@ -45,10 +44,10 @@ Replayer::Replayer(Network& network, const ReplicaLayout& layout, Replay::Start 
 Task<bool> Replayer::find_donor() {
   Loop& loop = network_.loop();
   Time deadline = loop.now();
-  for (const Contact& member : members_to_ask(network_)) {
-    deadline = std::max(deadline, loop.now() + network_.patience(member.id));
+  for (const PeerId& member : members_to_ask(network_)) {
+    deadline = std::max(deadline, loop.now() + network_.patience(member));
     if (polled_.size() >= most_members_asked) continue;
-    if (polled_.insert(member.id).second) tasks_.spawn(poll(member.id));
+    if (polled_.insert(member).second) tasks_.spawn(poll(member));
   }
   look_at_site();
   unheard_ = polled_;
@@ -74,22 +73,17 @@ Task<> Replayer::poll(PeerId member) {
   while (network_.connected(member)) {
     const ReplicaQuestion question = replay_.head_question(network_.loop().now());
     const Bytes answer = co_await ask_member(network_, member, question);
-    replay_.hear(member, decode_replica_head(answer), network_.loop().now());
+    auto head = decode_replica_head(answer);
+    const Time now = network_.loop().now();
+    if (head && head->pieces_downloaded && replay_.is_neighbor(member))
+      replay_.hear_of_neighbor(*head->pieces_downloaded, member < network_.id(), now);
+    replay_.hear(member, std::move(head), now);
     unheard_.erase(member);
     go_on();
-    if (answer.empty() && replay_.is_neighbor(member)) co_await compare_with(member);
     co_await network_.loop().sleep_for(between_polls);
   }
   replay_.hear(member, std::nullopt, network_.loop().now());
   polled_.erase(member);
-}
-
-Task<> Replayer::compare_with(PeerId neighbor) {
-  const ReplicaQuestion question{ReplicaQuestion::Kind::progress};
-  const Bytes answer = co_await ask_member(network_, neighbor, question);
-  if (answer.size() != sizeof(std::uint32_t)) co_return;
-  replay_.hear_of_neighbor(read_little_endian<std::uint32_t>(answer), neighbor < network_.id(),
-                           network_.loop().now());
 }
 
 Task<> Replayer::fetch_results(PeerId donor, ReplicaQuestion question) {

@@ -15,7 +15,7 @@
 namespace moshpit {
 
 // Some linked members, in random order.
-std::vector<Contact> members_to_ask(Network& network);
+std::vector<PeerId> members_to_ask(Network& network);
 // Empty if the peer refuses or its link fails. On a slow link this can take minutes.
 Task<Bytes> ask_member(Network& network, PeerId member, ReplicaQuestion question);
 
@@ -34,7 +34,6 @@ class Replayer {
 
  private:
   Task<> poll(PeerId member);
-  Task<> compare_with(PeerId neighbor);
   Task<> fetch_results(PeerId donor, ReplicaQuestion question);
   Task<> fetch_whole(PeerId donor, ReplicaQuestion question);
   void look_at_site();

@@ -13,22 +13,14 @@ constexpr Duration visitor_is_kept = std::chrono::minutes(5);
 constexpr Duration request_stands = std::chrono::seconds(2);
 constexpr Duration between_looks_for_piece = std::chrono::milliseconds(20);
 
-Bytes progress_of(const Replay* replay) {
-  Bytes answer;
-  if (const auto pieces = replay != nullptr ? replay->pieces_downloaded() : std::nullopt)
-    append_little_endian(answer, *pieces);
-  return answer;
-}
-
 }  // namespace
 
-ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, CanMerge can_merge,
+ReplicaServer::ReplicaServer(Network& network, const ReplicaLayout& layout, History& history,
                              OwnReplay own_replay)
     : network_(network),
       layout_(layout),
-      can_merge_(std::move(can_merge)),
+      history_(history),
       own_replay_(std::move(own_replay)),
-      log_(layout),
       latest_(layout.plan().fragments) {
   network_.serve(Protocol::replica, *this);
   network_.serve(Protocol::pieces, *this);
@@ -60,18 +52,6 @@ std::vector<FollowerWork> ReplicaServer::step_ended(const StepReport& report,
   return sponsorship_->take_work();
 }
 
-ReplicaHead ReplicaServer::head(std::optional<std::uint64_t> step) const {
-  ReplicaHead own = log_.head(step, network_.loop().now());
-  own.period = seconds(cadence_.period);
-  own.local_step = seconds(cadence_.local_step);
-  // A member that has just caught up has logged its backlog at once.
-  const double logged_time =
-      own.period * static_cast<double>(own.logged_steps) / layout_.plan().fragments;
-  if (logged_time > 0)
-    own.logged_rate = std::min(own.logged_rate, static_cast<double>(log_.bytes()) / logged_time);
-  return own;
-}
-
 // Training would wait for a period of more than `overlap` steps.
 Duration ReplicaServer::period_asked_for() const {
   Duration longest{0};
@@ -89,6 +69,11 @@ std::uint32_t ReplicaServer::fetching() const {
   }));
 }
 
+void ReplicaServer::dismiss_follower() {
+  sponsorship_.reset();
+  history_.mirror().clear();
+}
+
 void ReplicaServer::forget(PeerId peer) {
   visitors_.erase(peer);
   periods_asked_for_.erase(peer);
@@ -99,14 +84,17 @@ void ReplicaServer::forget(PeerId peer) {
 Task<Bytes> ReplicaServer::answer(Contact from, Bytes question) {
   using Kind = ReplicaQuestion::Kind;
   auto asked = decode_replica_question(question);
-  if (asked && asked->kind == Kind::fetch && asked->insists && own_replay_() != nullptr) {
+  if (!asked || (asked->kind == Kind::sync && asked->index >= layout_.pieces().size()))
+    co_return Bytes();
+  if (asked->kind == Kind::sync && asked->insists && own_replay_() != nullptr) {
     auto piece = co_await passed_on(asked->index);
     co_return std::move(piece);
   }
-  if (asked && asked->kind == Kind::progress) co_return progress_of(own_replay_());
-  if (!asked || !log_.has_replica()) co_return Bytes();
+  if (asked->kind == Kind::head && own_replay_() != nullptr)
+    co_return encode(ReplicaHead{.pieces_downloaded = own_replay_()->pieces_downloaded()});
+  if (!history_.has_replica()) co_return Bytes();
   if (asked->kind != Kind::head) visitors_[from.id] = network_.loop().now();
-  if (asked->kind != Kind::swap && asked->kind != Kind::submit) {
+  if (!asked->holds_mirror && asked->kind != Kind::submit) {
     co_return is_open_ ? answer_anybody(from, *asked) : Bytes();
   }
   co_return from.id == follower_ ? answer_follower(*std::move(asked)) : Bytes();
@@ -124,14 +112,12 @@ Task<Bytes> ReplicaServer::passed_on(std::uint32_t piece) {
 
 // Only whole pieces go through chains. The results come from the members, who have a log of them.
 Bytes ReplicaServer::fetched(const Contact& asker, const ReplicaQuestion& question) {
-  if (question.index >= layout_.pieces().size()) return {};
   if (!question.step && !question.results_only) {
     const auto referral = refer(network_, chains_, question.index, asker, question.insists);
     if (referral) return encode(*referral);
   }
-  const PieceUpdate update =
-      log_.update(layout_.pieces()[question.index], question.step, question.until);
-  return question.results_only && !update.values.empty() ? Bytes() : encode(update);
+  const auto update = sync_.answer(question);
+  return update ? encode(*update) : Bytes();
 }
 
 Bytes ReplicaServer::answer_anybody(const Contact& asker, const ReplicaQuestion& question) {
@@ -139,30 +125,35 @@ Bytes ReplicaServer::answer_anybody(const Contact& asker, const ReplicaQuestion&
   const Time now = network_.loop().now();
   if (question.kind == ReplicaQuestion::Kind::head) {
     if (question.period > 0) periods_asked_for_[peer] = {from_seconds(question.period), now};
-    ReplicaHead own = head(question.step);
-    own.can_merge = can_merge_(peer);
+    ReplicaHead own = sync_.head(cadence_, now);
+    if (question.step) own.fingerprints = history_.fingerprints_at(*question.step);
+    own.can_merge = history_.keeps_any_for(peer);
     own.fetching = fetching();
     return encode(own);
   }
-  if (question.kind == ReplicaQuestion::Kind::fetch) return fetched(asker, question);
+  if (question.kind == ReplicaQuestion::Kind::sync) return fetched(asker, question);
   if (question.kind != ReplicaQuestion::Kind::follow || (sponsorship_ && follower_ != peer))
     return {};
   follower_ = peer;
-  sponsorship_.emplace(layout_, log_.replica(), question.fingerprints, now);
-  ReplicaHead own = head();
-  own.fingerprints = fingerprints_of(log_.replica());
+  sponsorship_.emplace(layout_, history_.replica().step, now);
+  sync_.begin_mirror(question.fingerprints);
+  ReplicaHead own = sync_.head(cadence_, now);
+  own.fingerprints = fingerprints_of(history_.replica());
   return encode(own);
 }
 
 Bytes ReplicaServer::answer_follower(ReplicaQuestion question) {
   if (!sponsorship_) return {};
-  if (question.kind == ReplicaQuestion::Kind::swap) {
-    const auto update = sponsorship_->swap_piece(std::move(question), log_.replica());
+  if (question.kind == ReplicaQuestion::Kind::sync) {
+    if (!sponsorship_->collect(layout_.pieces()[question.index],
+                               std::exchange(question.changes, {})))
+      return {};
+    const auto update = sync_.answer(question);
     return update ? encode(*update) : Bytes();
   }
   if (question.index >= latest_.size()) return {};
   const Time now = network_.loop().now();
-  ReplicaHead own = head();
+  ReplicaHead own = sync_.head(cadence_, now);
   own.provenance = latest_[question.index];
   follower_ends_run_ = follower_ends_run_ || question.ends_run;
   own.verdict = sponsorship_->submit(question, latest_[question.index], own.step, now);

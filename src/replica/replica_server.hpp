@@ -11,28 +11,25 @@
 
 #include "net/network.hpp"
 #include "replica/replay.hpp"
-#include "replica/result_log.hpp"
 #include "replica/sponsorship.hpp"
+#include "replica/sync.hpp"
 #include "transfer/referrals.hpp"
 
 namespace moshpit {
 
 class ReplicaServer final : public Service {
  public:
-  using CanMerge = std::function<bool(const PeerId& with)>;
   using OwnReplay = std::function<const Replay*()>;  // null unless this peer is catching up
 
-  ReplicaServer(Network& network, const ReplicaLayout& layout, CanMerge can_merge,
+  ReplicaServer(Network& network, const ReplicaLayout& layout, History& history,
                 OwnReplay own_replay);
   ReplicaServer(const ReplicaServer&) = delete;
   ReplicaServer& operator=(const ReplicaServer&) = delete;
   ~ReplicaServer() override;
 
-  ResultLog& log() { return log_; }
-  const ResultLog& log() const { return log_; }
   // Only a peer whose replica is that of a group serves it. Its follower stays in any case.
   void set_open(bool is_open) { is_open_ = is_open; }
-  void dismiss_follower() { sponsorship_.reset(); }
+  void dismiss_follower();
   // Returns the follower's work that has come since the last call.
   std::vector<FollowerWork> step_ended(const StepReport& report, const Provenance& provenance);
   bool follower_ends_run() const { return follower_ends_run_; }
@@ -53,18 +50,17 @@ class ReplicaServer final : public Service {
   Bytes answer_anybody(const Contact& asker, const ReplicaQuestion& question);
   Bytes fetched(const Contact& asker, const ReplicaQuestion& question);
   Task<Bytes> passed_on(std::uint32_t piece);
-  ReplicaHead head(std::optional<std::uint64_t> step = {}) const;
   void forget(PeerId peer);
 
   Network& network_;
   const ReplicaLayout& layout_;
-  CanMerge can_merge_;
+  History& history_;
+  Sync sync_{layout_, history_};
   OwnReplay own_replay_;
   PieceChains chains_;
   Cadence cadence_;
   std::map<PeerId, std::pair<Duration, Time>> periods_asked_for_;  // and when
-  ResultLog log_;
-  std::vector<Provenance> latest_;  // by fragment
+  std::vector<Provenance> latest_;                                 // by fragment
   bool is_open_ = false;
   std::optional<Sponsorship> sponsorship_;
   PeerId follower_;

@@ -1,7 +1,6 @@
 #include "replica/sponsorship.hpp"
 
 #include <algorithm>
-#include <functional>
 
 #include "base/norms.hpp"
 
@@ -13,42 +12,14 @@ constexpr std::uint64_t oldest_work = 100;
 
 }  // namespace
 
-Sponsorship::Sponsorship(const ReplicaLayout& layout, const RunState& replica,
-                         const Fingerprints& theirs, Time now)
+Sponsorship::Sponsorship(const ReplicaLayout& layout, std::uint64_t step, Time now)
     : layout_(layout),
       changes_(layout.plan().fragments),
-      visits_(layout.plan().fragments, {replica.step, now}) {
-  const Fingerprints own = fingerprints_of(replica);
-  for (const ReplicaLayout::Piece& piece : layout.pieces()) {
-    const std::size_t i = piece.fragment.value_or(0);
-    const bool both_have_it = piece.fragment && i < theirs.size() && theirs[i] == own[i];
-    mirror_.push_back(both_have_it ? replica.more[i].part(piece.offset, piece.range.size())
-                                   : Values());
-  }
-}
+      visits_(layout.plan().fragments, {step, now}) {}
 
-std::optional<PieceUpdate> Sponsorship::swap_piece(ReplicaQuestion question,
-                                                   const RunState& replica) {
-  if (question.index >= mirror_.size()) return std::nullopt;
-  const ReplicaLayout::Piece& piece = layout_.pieces()[question.index];
-  if (!piece.fragment) return std::nullopt;
-  const std::size_t size = piece.range.size();
-  const bool has_work = !question.changes.empty();
-  if (has_work && !layout_.collect(piece, std::move(question.changes), changes_[*piece.fragment])) {
-    return std::nullopt;
-  }
-
-  Values& kept = mirror_[question.index];
-  const Codec codec = kept.empty() ? Codec::int8 : Codec::int1;
-  std::vector<float> mirror = kept.copied();
-  mirror.resize(size);
-  std::vector<float> change(size);
-  copy_from(replica, piece.range, change);
-  std::ranges::transform(change, mirror, change.begin(), std::minus());
-  PieceUpdate update{replica.step, {}, layout_.encoded(piece, codec, ++swaps_, change)};
-  if (update.changes.empty() || !layout_.apply(update, piece, mirror)) return std::nullopt;
-  kept = std::move(mirror);
-  return update;
+bool Sponsorship::collect(const ReplicaLayout::Piece& piece, std::vector<EncodedChunk> changes) {
+  return changes.empty() ||
+         (piece.fragment && layout_.collect(piece, std::move(changes), changes_[*piece.fragment]));
 }
 
 bool Sponsorship::is_outlier(const Magnitude& update, const Gauge& own) const {

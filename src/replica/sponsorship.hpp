@@ -1,7 +1,4 @@
-// Sponsorship: a member's side of its exchanges with one follower. Pure.
-//
-// The member keeps a mirror of the follower's anchors, and sends the rounded difference to its own.
-// That costs the same however many steps have passed, and the next difference has what was rounded.
+// Sponsorship: collects and checks the work that a follower sends to this member. Pure.
 #pragma once
 
 #include <cstdint>
@@ -15,12 +12,10 @@ namespace moshpit {
 
 class Sponsorship {
  public:
-  // The mirror begins with the anchors that both have, and with zeros for the others.
-  Sponsorship(const ReplicaLayout& layout, const RunState& replica, const Fingerprints& theirs,
-              Time now);
+  Sponsorship(const ReplicaLayout& layout, std::uint64_t step, Time now);
 
-  // Nothing if the question is malformed.
-  std::optional<PieceUpdate> swap_piece(ReplicaQuestion question, const RunState& replica);
+  // False if they are malformed.
+  bool collect(const ReplicaLayout::Piece& piece, std::vector<EncodedChunk> changes);
   // `latest`: of the fragment's last step. Requires: the question names a fragment.
   WorkVerdict submit(const ReplicaQuestion& question, const Provenance& latest, std::uint64_t step,
                      Time now);
@@ -35,11 +30,9 @@ class Sponsorship {
   bool is_outlier(const Magnitude& update, const Gauge& own) const;
 
   const ReplicaLayout& layout_;
-  std::vector<Values> mirror_;   // by piece; empty for zeros
   std::vector<Packed> changes_;  // by fragment, until they are submitted
   std::vector<Visit> visits_;    // the latest of each fragment
   std::vector<FollowerWork> work_;
-  std::uint32_t swaps_ = 0;  // gives each difference another rotation
 };
 
 }  // namespace moshpit

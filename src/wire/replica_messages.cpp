@@ -52,13 +52,14 @@ Bytes encode(const ReplicaQuestion& question) {
   message.set_insists(question.insists);
   message.set_ends_run(question.ends_run);
   message.set_until(question.until);
+  message.set_holds_mirror(question.holds_mirror);
   return serialise(message);
 }
 
 std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
   using Kind = ReplicaQuestion::Kind;
   wire::ReplicaQuestion message;
-  if (!parse(message, bytes) || message.kind() > static_cast<std::uint32_t>(Kind::swap) ||
+  if (!parse(message, bytes) || message.kind() > static_cast<std::uint32_t>(Kind::sync) ||
       message.step() > step_limit || !is_quantity(message.norm()) ||
       !is_quantity(message.scale()) || !is_quantity(message.samples()) ||
       !is_quantity(message.period())) {
@@ -77,7 +78,8 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
                          message.results_only(),
                          message.insists(),
                          message.ends_run(),
-                         message.until()};
+                         message.until(),
+                         message.holds_mirror()};
 }
 
 Bytes encode(const ReplicaHead& head) {
@@ -93,13 +95,17 @@ Bytes encode(const ReplicaHead& head) {
   message.set_local_step(head.local_step);
   message.set_can_merge(head.can_merge);
   message.set_fetching(head.fetching);
+  if (head.pieces_downloaded) message.set_pieces_downloaded(*head.pieces_downloaded);
   message.set_verdict(static_cast<std::uint32_t>(head.verdict));
   return serialise(message);
 }
 
 std::optional<ReplicaHead> decode_replica_head(ByteView bytes) {
   wire::ReplicaHead message;
-  if (!parse(message, bytes) || message.work().empty() || message.step() > step_limit ||
+  if (!parse(message, bytes)) return std::nullopt;
+  if (message.has_pieces_downloaded())
+    return ReplicaHead{.pieces_downloaded = message.pieces_downloaded()};
+  if (message.work().empty() || message.step() > step_limit ||
       !std::ranges::all_of(message.work(), is_quantity) || !is_quantity(message.logged_rate()) ||
       !is_quantity(message.period()) || !is_quantity(message.local_step()) ||
       message.verdict() > static_cast<std::uint32_t>(WorkVerdict::too_old)) {

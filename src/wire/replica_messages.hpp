@@ -26,26 +26,24 @@ struct ReplicaQuestion {
     // On Protocol::replica. The answer is a ReplicaHead.
     head,    // with the member's fingerprints at `step`, if it still has them
     follow,  // the asker has anchors with `fingerprints`, and wants the member as its sponsor
-    submit,  // it has swapped all pieces of fragment `index`, with this `update` and `samples`
-             // Likewise. A peer that is downloading says how many pieces it has, in four bytes.
-    progress,
+    submit,  // it has synced all pieces of fragment `index`, with this `update` and `samples`
     // On Protocol::pieces. The answer is a PieceUpdate.
-    fetch,  // piece `index`, which the asker has as of `step`, or not at all
-    swap,   // a follower's `changes` to piece `index`, if any, for that of the run
+    sync,  // piece `index`, which the asker holds as of `step`, as mirrored, or not at all
   };
 
   Kind kind = Kind::head;
   std::uint32_t index = 0;
   std::optional<std::uint64_t> step{};
   Fingerprints fingerprints{};
-  std::vector<EncodedChunk> changes{};
+  std::vector<EncodedChunk> changes{};  // for `sync`: a follower's work on the piece
   Magnitude update{};
   double samples = 0;
   double period = 0;          // for `head`: the members are to keep this one at least, in seconds
-  bool results_only = false;  // for `fetch`: the member is to refuse instead of sending values
-  bool insists = false;       // for `fetch`: the asker takes no Referral in place of a whole piece
+  bool results_only = false;  // for `sync`: the member is to refuse instead of sending values
+  bool insists = false;       // for `sync`: the asker takes no Referral in place of a whole piece
   bool ends_run = false;      // for `submit`: the follower wants the run to end where it is
-  std::uint64_t until = 0;    // of a fetch: no results of later steps; 0: all
+  std::uint64_t until = 0;    // for `sync`: no results of later steps; 0: all
+  bool holds_mirror = false;  // for `sync`
 };
 
 enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };
@@ -63,6 +61,8 @@ struct ReplicaHead {
   double local_step = 0;       // of the fastest member, likewise
   bool can_merge = false;      // the member keeps anchors that the asker had
   std::uint32_t fetching = 0;  // peers that share the member's link for their replays
+  // A peer that is downloading tells only this.
+  std::optional<std::uint32_t> pieces_downloaded{};
 };
 
 // Brings a piece to `step`: `values` replace it, if there are any, and the changes are added.

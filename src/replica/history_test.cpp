@@ -1,7 +1,10 @@
-#include "replica/common_anchors.hpp"
+#include "replica/history.hpp"
 
 #include <chrono>
 #include <gtest/gtest.h>
+
+#include "base/norms.hpp"
+#include "replica/merge_terms.hpp"
 
 namespace moshpit {
 namespace {
@@ -9,10 +12,14 @@ namespace {
 using namespace std::chrono_literals;
 
 // One fragment. The anchor with which step s begins has the fingerprint s.
-class CommonAnchorsTest : public ::testing::Test {
+class HistoryTest : public ::testing::Test {
  protected:
-  void step_with(std::vector<CommonAnchors::Attendee> others) {
-    anchors.step_begins(++step, 0);
+  AnchorNews begin_step() {
+    ++step;
+    return anchors.step_begins(0, {{}, step, 0, step, step});
+  }
+  void step_with(std::vector<History::Attendee> others) {
+    begin_step();
     anchors.step_ended(0, {{}, step, 0, step, step}, others, false);
     anchors.look_for_absent(links, Time{} + 1s * step);
   }
@@ -27,18 +34,18 @@ class CommonAnchorsTest : public ::testing::Test {
   }
 
   using Fingerprints = std::vector<std::uint64_t>;
-  CommonAnchors anchors{1};
-  CommonAnchors::Links links;
+  History anchors{RunPlan()};
+  Holders::Links links;
   PeerId other;
   std::uint64_t step = 0;
 };
 
-TEST_F(CommonAnchorsTest, AHealthyGroupKeepsOnlyTheLatest) {
+TEST_F(HistoryTest, AHealthyGroupKeepsOnlyTheLatest) {
   for (int i = 0; i < 5; ++i) healthy_step();
   EXPECT_EQ(kept(), Fingerprints{5});
 }
 
-TEST_F(CommonAnchorsTest, APeerThatIsCutOffMayHaveEndedItsLastStepOrNot) {
+TEST_F(HistoryTest, APeerThatIsCutOffMayHaveEndedItsLastStepOrNot) {
   healthy_step();
   links.silent = {other};
   step_with({});
@@ -51,35 +58,39 @@ TEST_F(CommonAnchorsTest, APeerThatIsCutOffMayHaveEndedItsLastStepOrNot) {
   EXPECT_EQ(anchors.take_given_up({&other, 1}).at(other), 1U);
 }
 
-TEST_F(CommonAnchorsTest, AStepThatWentWrongElsewhereKeepsItsAnchor) {
+TEST_F(HistoryTest, AStepThatWentWrongElsewhereKeepsItsAnchor) {
   healthy_step();
   step_with({{other, false, false, {.settled_until = 1, .spoilt_step = 1}}});
   EXPECT_EQ(kept(), (Fingerprints{2, 1}));
 }
 
-TEST_F(CommonAnchorsTest, AStepWithoutARecentMemberMayHaveGoneOtherwiseThere) {
+TEST_F(HistoryTest, AStepWithoutARecentMemberMayHaveGoneOtherwiseThere) {
   healthy_step();
   links.silent = {other};
   steps_alone(20);
-  const std::uint64_t spoilt = anchors.step_begins(++step, 0).spoilt_step;
+  const std::uint64_t spoilt = begin_step().spoilt_step;
   EXPECT_GE(spoilt, 3U) << "two steps can be under way";
   EXPECT_LT(spoilt, 10U) << "or the others would keep an anchor more for all of an outage";
 }
 
-TEST_F(CommonAnchorsTest, AKilledPeerIsSoonForgotten) {
+TEST_F(HistoryTest, AKilledPeerIsSoonForgotten) {
   healthy_step();
   steps_alone(20);
   EXPECT_EQ(kept(), Fingerprints{});
   EXPECT_FALSE(anchors.keeps_any());
 }
 
-TEST_F(CommonAnchorsTest, AReplayKeepsTheAnchorThatItBeganWithUntilItsHoldersAreBack) {
+TEST_F(HistoryTest, AReplayKeepsTheAnchorThatItBeganWithUntilItsHoldersAreBack) {
   healthy_step();
-  anchors.replayed_from(0, {{}, 77, 0, 2, 2});
-  anchors.replayed_from(0, {{}, 77, 0, 2, 2});
-  EXPECT_EQ(kept(), (Fingerprints{77, 1}));
+  RunState base;
+  base.more = {Values(std::vector{1.0F, 2.0F})};
+  base.work_by_fragment = {0};
+  anchors.set_base(base);
+  anchors.replayed();
+  anchors.replayed();
+  EXPECT_EQ(begin_step().kept, (Fingerprints{fingerprint_of(sketch_of(base.more[0])), 1}));
   healthy_step();
-  EXPECT_EQ(kept(), Fingerprints{2});
+  EXPECT_EQ(kept(), Fingerprints{3});
 }
 
 TEST(MergeTerms, ASideWeighsItsWorkSinceTheNewestCommonAnchor) {
