@@ -323,6 +323,9 @@ waits for stragglers to finish their batch, and at most until the deadlines of i
       .def("samples", reading(&Trainer::samples),
            "Returns the samples that all peers together have trained on. It estimates the others' "
            "since the latest average.")
+      .def("shared_weights", reading(&Trainer::shared_weights),
+           "Returns the parameters that all peers share, as consecutive read-only arrays. The list "
+           "is empty while this peer is alone, and outside auto mode.")
       .def("_position", reading(&Trainer::position))
       .def("_throughput",
            [](PythonTrainer& self) {

@@ -92,6 +92,11 @@ class Trainer {
   // Checkpoint::step of a checkpoint that is taken now.
   std::uint64_t checkpoint_step() const;
 
+  // The run's model, to validate or save: the parameters that all peers share, in consecutive
+  // parts. They are immutable, and no copy is made. Empty if this peer has only the model's own
+  // weights: while it is alone, and outside auto mode.
+  std::vector<Values> shared_weights() const;
+
   Trainer(Trainer&&) noexcept;
   Trainer& operator=(Trainer&&) noexcept;
   ~Trainer();

@@ -1,11 +1,12 @@
 """Optimizer: wraps a script's optimizer, so that its training loop joins a run."""
 
 import atexit
+import contextlib
 import os
 import weakref
 from collections.abc import Iterable, Iterator, Sized
 from types import TracebackType
-from typing import Any, Callable, NamedTuple, Optional, TypeVar, Union
+from typing import Any, Callable, Optional, TypeVar, Union
 
 import torch
 from torch.nn import Module
@@ -24,6 +25,8 @@ from moshpit._run.length import length_from
 from moshpit._run.loop_state import LoopState
 from moshpit._run.membership import Membership
 from moshpit._run.settings import RunArgument, RunSettings
+from moshpit._run.shared_weights import SharedWeights
+from moshpit._run.status import Status, status_after
 from moshpit._run.termination import Termination
 from moshpit._state.bus import refuse_graph_capture
 from moshpit._state.optimizer_list import OneOrMore, Optimizers, as_one
@@ -36,16 +39,6 @@ from moshpit._step.weight_probe import WeightProbe
 T = TypeVar("T")
 
 _ACCUMULATION_SEEN_AFTER = 8  # steps in a row; GradScaler skips fewer
-
-
-class _Status(NamedTuple):
-    """What rank 0 tells all ranks after each call."""
-
-    steps_done: int = 0
-    is_complete: bool = False
-    signal: int = 0  # that stops this machine
-    metrics: Optional[dict[str, float]] = None
-    bulletins: Optional[dict[str, bytes]] = None
 
 
 def _not_compiled(function: T) -> T:
@@ -130,7 +123,7 @@ class Optimizer(Optimizers):
         self._next_batch_size: Optional[float] = None
         if checkpoint_every is not None:
             positive_number("checkpoint_every", checkpoint_every)
-        self._status = _Status()
+        self._status = Status()
         self._is_busy = self._has_warned_of_end = False
         self._is_closed = True
         take_over(self, [model, *self.members], settings)
@@ -147,6 +140,7 @@ class Optimizer(Optimizers):
                 self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
             self._wrap(model, stepping)
             self._membership = Membership(settings, self._model, self._ranks, checkpoint_every)
+            self._shared = SharedWeights(self._model, self._ranks, self._membership)
             self._start(timeout)
         except BaseException:
             self._close(no_save_because="it has failed to start")
@@ -245,6 +239,7 @@ class Optimizer(Optimizers):
         returns the loss. `batch_size` replaces the constructor's for this step.
         Of a list of optimizers, it leaves out those that the loop steps by itself.
         """
+        self._shared.refuse_step()
         given = self._model.closure
         given.step_begins(closure, self._model._mode == "collective" or self.finished)
         if loss is not None:
@@ -256,6 +251,24 @@ class Optimizer(Optimizers):
         else:
             self._step(given.loss)
         return given.step_ended()
+
+    @contextlib.contextmanager
+    def shared_weights(self) -> Iterator[None]:
+        """Gives the model the weights that all machines share, to validate or save it.
+
+        Otherwise it has this machine's own weights, which lean towards its data. Those wait in main
+        memory, and return after the block, except in tensors that the block changes. All blocks
+        between two steps see the same weights. Under torchrun, all ranks must enter the block.
+
+        It does nothing on a lone machine, after the run, and outside auto mode.
+        """
+        with contextlib.ExitStack() as block:
+            if not (self.finished or self._is_busy or self._shared.is_open):
+                block.callback(self._shared.close)
+                with Patches() as patches:
+                    patches.set(self, "_is_busy", True)
+                    self._shared.open()
+            yield
 
     def end_run(self) -> None:
         """Ends the run on all machines, as for early stopping, and marks it as finished.
@@ -353,6 +366,7 @@ class Optimizer(Optimizers):
 
     def _step(self, returned_loss: object = None) -> None:
         refuse_graph_capture(self._model.devices)
+        self._shared.refuse_step()
         self._schedule.own_steps += 1
         if self.finished:
             if not self._has_warned_of_end:
@@ -383,6 +397,7 @@ class Optimizer(Optimizers):
         self._is_busy = True
         try:
             with self._termination.holding_ctrl_c():
+                self._shared.release()
                 self._status = self._ranks.run(lambda: self._lead(work, signal), self._model)
             if self._schedule.own_steps:
                 self._probe.step_ended(self._model._wrapped.parameters())
@@ -405,23 +420,10 @@ class Optimizer(Optimizers):
             self._close(together=True)
             self._termination.pass_on(self._status.signal)
 
-    def _lead(self, work: Callable[[], None], signal: int) -> _Status:
+    def _lead(self, work: Callable[[], None], signal: int) -> Status:
         membership = self._membership
-        try:
-            work()
-            if not (signal or self._termination.is_requested):
-                membership.finish_or_follow_owner()
-        except Error:
-            is_cut_short = self._termination.is_requested and not membership.is_complete
-            if not is_cut_short:
-                raise
-        signal = signal or self._termination.number
-        if not hasattr(membership, "trainer"):
-            return _Status(signal=signal)
-        # In auto mode the run can end in the background. One more step() makes the final averages.
-        most = self.steps if membership.is_complete or signal else self.steps - 1
-        status = _Status(min(membership.steps_done(), most), membership.is_complete, signal)
-        if self._ranks.count == 1:
+        status = status_after(work, membership, self._termination, signal, self.steps)
+        if self._ranks.count == 1 or not hasattr(membership, "trainer"):
             return status
         return status._replace(metrics=membership.metrics(), bulletins=self._feed.board.fetch())
 
@@ -435,6 +437,7 @@ class Optimizer(Optimizers):
                                "final one.", self.steps_done, self.steps)
         self._is_closed = self._is_busy = True
         try:
+            self._shared.release()
             if not together and self._ranks.count > 1:
                 self._ranks.disband()
                 if not self._model.is_whole:
@@ -477,6 +480,7 @@ class Optimizer(Optimizers):
 
     def _inner_step_begins(self, member: torch.optim.Optimizer) -> None:
         if not (self._is_busy or self.finished):
+            self._shared.refuse_step()
             self._model.turns.step_begins(member, self._model._mode)
 
     def _check_first_step(self) -> None:

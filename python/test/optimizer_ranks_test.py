@@ -10,6 +10,7 @@ import os
 import signal
 import traceback
 import unittest
+from unittest import mock
 
 import moshpit
 import moshpit.optimizer
@@ -18,6 +19,7 @@ import torch._dynamo  # which every optimizer imports; once, before the processe
 import torch.distributed as dist
 from moshpit._state.shards import gathered
 from optimizer_runs import BATCH, TIMEOUT, OptimizerRuns, batch_of, forking, step, wrap
+from peer_threads import join
 from torch import nn
 from torch.distributed.device_mesh import init_device_mesh
 from torch.distributed.fsdp import fully_shard
@@ -117,6 +119,25 @@ class Machines(OptimizerRuns):
     def test_ranks_copy_the_same_fragments(self):
         self.assert_close(self.train("outer", [(FSDP, 2), (PLAIN, 1)], fragments=2),
                           self.train("outer", [(PLAIN, 1)] * 2, fragments=2), 1e-5)
+
+    def test_all_ranks_get_the_shared_weights_and_their_own_back(self):
+        def look(machine):
+            inner = torch.optim.SGD(machine.model.parameters(), 0.1)
+            parts = [one.numpy() for one in torch.arange(64.0).split(25)]
+            with mock.patch.object(moshpit.Trainer, "shared_weights", return_value=parts), \
+                    join(machine.model, inner) as machine.optimizer:
+                machine.step(0)
+                own = machine.values()
+                with machine.optimizer.shared_weights(), torch.no_grad():
+                    shared = machine.values()
+                    machine.model(batch_of(0))  # leaves FSDP2's parameters unsharded
+                self.assertEqual(machine.values(), own)
+                machine.step(1)
+            return sorted(shared[-64:])
+
+        for kind in (DDP, FSDP):
+            for process in self.start(look, kind, 2):
+                self.assertEqual(process.result(), list(range(64)))
 
     def test_a_signal_to_one_rank_saves_what_another_layout_resumes(self):
         def stop(machine):

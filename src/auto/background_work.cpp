@@ -67,6 +67,7 @@ class BackgroundWork final : public TrainerWork, private AutoHost {
     auto_->weights_edited();
   }
   CheckpointSource checkpoint() override;
+  std::vector<Values> shared_weights() override;
 
   bool is_over() override {
     const Lock lock(mutex_);
@@ -287,6 +288,16 @@ CheckpointSource BackgroundWork::checkpoint() {
   CheckpointSource source = checkpoint_of(*auto_, model_, peer().plan());
   source.head.step = link_->checkpoint_step();
   return source;
+}
+
+// A lone peer's anchors are merely an older copy of its weights.
+std::vector<Values> BackgroundWork::shared_weights() {
+  const Lock lock(mutex_);
+  const bool has_company = auto_->timetable().has_company() || auto_->is_outside();
+  if (!has_company || auto_->standing() == SharedState::Standing::newcomer) return {};
+  std::vector<Values> parts = auto_->state_to_offer();
+  parts.resize(auto_->plan().fragments);  // without the buffers
+  return parts;
 }
 
 TrainerWork::Status BackgroundWork::status() {

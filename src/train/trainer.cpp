@@ -90,6 +90,8 @@ Result<Trainer> Trainer::resume(Peer& peer, TrainedModel model, const Checkpoint
 
 bool Trainer::has_state() const { return work_->status().has_state; }
 
+std::vector<Values> Trainer::shared_weights() const { return work_->shared_weights(); }
+
 Checkpoint Trainer::checkpoint() const { return collected(whole_checkpoint(*work_)); }
 std::uint64_t Trainer::checkpoint_step() const { return work_->status().checkpoint_step; }
 

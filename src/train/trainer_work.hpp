@@ -53,6 +53,7 @@ class TrainerWork {
   virtual void weights_edited() = 0;
   // Without the plan, the run and the loss. It is valid until the next call.
   virtual CheckpointSource checkpoint() = 0;
+  virtual std::vector<Values> shared_weights() { return {}; }
 
   virtual bool is_over() = 0;
   virtual double progress() = 0;

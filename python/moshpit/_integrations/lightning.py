@@ -68,6 +68,7 @@ class LightningRun:
         patches.set(fit, "min_epochs", 0)
         patches.set(fit.epoch_loop, "max_steps", -1)
         patches.set(fit.epoch_loop, "min_steps", None)
+        _use_shared_weights(trainer, optimizer, patches)
         self._readers = adopt(trainer.train_dataloader, optimizer._feed, patches, keeps_length=True)
         self._progress = Progress(trainer, optimizer.steps_done, self._readers)
         optimizer._loop.remember("lightning", self._progress)
@@ -136,6 +137,26 @@ def attach_to(trainer: Any, package: str, options: dict[str, Any]) -> LightningR
     others = [one for one in trainer.callbacks if not isinstance(one, LightningRun)]
     trainer.callbacks[:] = [run, *others]
     return run
+
+
+def _use_shared_weights(trainer: Any, optimizer: Optimizer, patches: Patches) -> None:
+    """Around all hooks of a validation, because a callback may swap in an EMA for it."""
+    loop = trainer.fit_loop.epoch_loop.val_loop
+    validate, save = loop.run, trainer.save_checkpoint
+
+    def validate_shared() -> Any:
+        with optimizer.shared_weights():
+            if optimizer._shared.repeats_validation():
+                for one in trainer.early_stopping_callbacks:  # the same weights cannot be better
+                    one.wait_count -= 1
+            return validate()
+
+    def save_shared(*arguments: Any, **options: Any) -> None:
+        with optimizer.shared_weights():
+            save(*arguments, **options)
+
+    patches.set(loop, "run", validate_shared)
+    patches.set(trainer, "save_checkpoint", save_shared)
 
 
 def _batch_size_of(trainer: Any) -> int:

@@ -1,7 +1,10 @@
 """Makes a transformers.Trainer train through a moshpit.Optimizer. See attach()."""
 
+import contextlib
 import functools
+import math
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Callable, Optional, TypeVar, cast
 
@@ -22,6 +25,7 @@ from moshpit._integrations.length import Alone, start
 from moshpit._integrations.loaders import adopt
 from moshpit._integrations.loggers import logged_metrics
 from moshpit._integrations.transformers_epochs import Endless, SharedEpochs
+from moshpit._run.best_model import BestModel
 from moshpit.optimizer import Optimizer
 
 T = TypeVar("T")
@@ -70,7 +74,8 @@ class TransformersRun(TrainerCallback):
 
         def with_early_stopping(*arguments: Any, **options: Any) -> None:
             """The run must end before the Trainer loads its best model."""
-            evaluate(*arguments, **options)
+            with self._with_shared_weights():
+                evaluate(*arguments, **options)
             if self.optimizer is not None and self._stops_early():
                 self.optimizer.end_run()
 
@@ -79,6 +84,18 @@ class TransformersRun(TrainerCallback):
             self._patches.set(trainer, "set_initial_training_values", with_endless_epochs)
             self._patches.set(trainer, "training_step", with_noted_loss)
             return self._train(*arguments, **options)
+
+    @contextlib.contextmanager
+    def _with_shared_weights(self) -> Iterator[None]:
+        optimizer, control = self.optimizer, self._trainer.control
+        if optimizer is None or not (control.should_evaluate or control.should_save):
+            yield
+            return
+        with optimizer.shared_weights():
+            if control.should_evaluate and optimizer._shared.repeats_validation():
+                for one in self._early_stoppers():  # the same weights cannot be better
+                    one.early_stopping_patience_counter -= 1
+            yield
 
     def on_train_begin(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
                        **parts: Any) -> None:
@@ -94,6 +111,8 @@ class TransformersRun(TrainerCallback):
             SharedEpochs(self._trainer.callback_handler, self._epochs, self._patches)
             state.epoch = self._epochs.done()
         self._claim_output_dir(args)
+        if args.load_best_model_at_end and optimizer._ranks.index == 0:
+            self._best = BestModel(optimizer._feed.board, optimizer._membership._relay)
         self._patches.set(args, "max_grad_norm", 0.0)
         self._readers = adopt(parts["train_dataloader"], self.optimizer._feed, self._patches)
         self._global_step = max(state.global_step, self.optimizer.steps_done)
@@ -137,9 +156,23 @@ class TransformersRun(TrainerCallback):
     def on_train_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
                      **_: Any) -> None:
         assert self.optimizer is not None
+        if args.load_best_model_at_end and self.optimizer._status.is_complete:
+            self._take_best_of_all(self.optimizer, state, -1 if args.greater_is_better else 1)
         self.optimizer.close()
         if str(args.output_dir) != self._output_dir and self._on_rank_0(output_dir.is_claimed):
             args.output_dir = self._output_dir  # whose machine is gone, perhaps without a model
+
+    def _take_best_of_all(self, optimizer: Optimizer, state: TrainerState, sign: int) -> None:
+        """The Trainer has just loaded this machine's best checkpoint, if it has one."""
+        if optimizer._is_closed:
+            return
+        metric = state.best_metric if state.best_model_checkpoint else None
+        own = None if metric is None else sign * metric
+        best = optimizer._ranks.run(lambda: self._best.agree(optimizer._membership.peer, own),
+                                    optimizer._model)
+        if math.isfinite(best) and best != own:
+            log.logger.info("This model is another machine's best, with a metric of %.6g. "
+                            "save_model() saves it.", sign * best)
 
     def _claim_output_dir(self, args: TrainingArguments) -> None:
         self._output_dir = str(args.output_dir)
@@ -168,8 +201,11 @@ class TransformersRun(TrainerCallback):
         """Other callbacks may stop a single machine, as on a time limit or a preemption."""
         return bool(self._trainer.control.should_training_stop) and any(
             one.early_stopping_patience_counter >= one.early_stopping_patience
-            for one in self._trainer.callback_handler.callbacks
-            if isinstance(one, EarlyStoppingCallback))
+            for one in self._early_stoppers())
+
+    def _early_stoppers(self) -> list[EarlyStoppingCallback]:
+        return [one for one in self._trainer.callback_handler.callbacks
+                if isinstance(one, EarlyStoppingCallback)]
 
     def _steps_left(self) -> int:
         assert self.optimizer is not None

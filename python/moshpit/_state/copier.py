@@ -1,6 +1,7 @@
 """Copier: copies ranges of a model's vectors from and to the tensors that they stand for."""
 
 import functools
+from collections.abc import Iterable
 from typing import Callable, Optional
 
 import torch
@@ -39,6 +40,11 @@ class Copier:
             vector.copies.add(name)
             for piece, place in pieces_of(tensor, vector.views[name], values):
                 self._bus.write(self.shared(place), tensor.device, functools.partial(put, piece))
+        self._bus.send()
+
+    def write_pieces(self, pieces: Iterable[tuple[Piece, Tensor]]) -> None:
+        for piece, place in pieces:
+            self._bus.write(self.shared(place), piece.tensor.device, piece.set)
         self._bus.send()
 
     def read_gradients(self, vector: Vector, gradients: dict[str, Optional[Tensor]]) -> None:

@@ -72,6 +72,11 @@ class Parts:
         for piece, place in _places_in(flat, vector, trained, values, FLAT_SIZE):
             self._put(0.0, piece, place)
 
+    def overwrite(self, vector: Vector, trained: dict[str, Tensor], values: range,
+                  flat: Tensor) -> None:
+        """Like scatter(), from the main memory of rank 0. The optimizer's copies do not follow."""
+        self._copier.write_pieces(_places_in(flat, vector, trained, values, FLAT_SIZE))
+
     def write_state(self, vector: Vector, state: dict[str, Tensor],
                     values: range) -> dict[str, Tensor]:
         tensors = in_range(vector, state, values)

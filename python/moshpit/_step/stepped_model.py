@@ -146,6 +146,13 @@ class SteppedModel(TorchModel):
             self._parts.read_state(vector, state, range(vector.array.size))
             self._bus.wait()
 
+    def untracked(self) -> dict[str, Tensor]:
+        """The parameters, such that writing to them spoils no backward pass that is to come."""
+        return {name: one.data for name, one in self._unique().items()}
+
+    def overwrite(self, values: range, flat: Tensor) -> None:
+        self._parts.overwrite(self._vectors["parameters"], self.untracked(), values, flat)
+
     def locate_parameters(self) -> bytes:
         """For TrainedModel::parameters_in_place. It saves auto mode two copies."""
         if self._spans_ranks or self._is_on_device:
