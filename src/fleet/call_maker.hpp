@@ -28,6 +28,10 @@ struct Enrolment {
   std::uint64_t steps_attended = 0;
   std::uint64_t latest_attended = 0;
   std::uint64_t knows_call = 0;
+  // While it is sent away to catch up, again and again.
+  Time first_refusal{};
+  std::uint64_t attended_at_refusal = 0;  // the latest one
+  std::uint64_t refusals = 0;
 };
 
 class CallMaker {

@@ -61,6 +61,8 @@ std::optional<std::uint64_t> FleetMember::listens_after() const {
   return service_->book().is_whole_after();
 }
 
+bool FleetMember::take_refusal() { return service_->take_refusal(); }
+
 void FleetMember::resume_after(std::uint64_t step) {
   service_->book().release(step);
   is_in_sequence_ = listens_after().value_or(step + 1) <= step;

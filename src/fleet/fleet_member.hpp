@@ -37,6 +37,8 @@ class FleetMember {
   bool listens() const;
   // The step after which it gets all of them, once the leader has answered.
   std::optional<std::uint64_t> listens_after() const;
+  // Whether the leader has refused to merge this peer's replica since the last call.
+  bool take_refusal();
   // It holds the fleet's state of this step, and will apply the later ones in their order.
   void resume_after(std::uint64_t step);
   void set_neighbors(Neighbors neighbors);

@@ -202,6 +202,7 @@ void FleetService::take(const PeerId& from, const Signal& signal) {
   if (signal.kind == Signal::Kind::leaves && from != network_.id()) return lose(from, false);
   book_.hear(from, signal);
   if (!election_.is_led_by(from)) return;
+  if (signal.kind == Signal::Kind::refuses) is_refused_ = true;
   if (signal.kind == Signal::Kind::passed) passed_ = std::max(passed_, signal.step);
   if (signal.kind == Signal::Kind::due) clock_.step_begins(due_ = signal.step);
 }

@@ -35,6 +35,7 @@ class FleetService final : public Service {
 
   bool is_enrolled() const { return election_.role() != Election::Role::aside; }
   bool listens() const { return listens_; }
+  bool take_refusal() { return std::exchange(is_refused_, false); }
   // A leader has taken it in, and has other members.
   bool is_in_company() const;
   // It has been linked to other trainers for too short a time to know their leader.
@@ -87,6 +88,7 @@ class FleetService final : public Service {
   std::optional<Leader> leader_;
   std::deque<FleetMessage> own_mail_;
   bool listens_ = false;
+  bool is_refused_ = false;
   bool is_stepping_ = false;
   bool is_welcome_ = false;  // since its latest Join
   Neighbors neighbors_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/fragments.hpp"
+#include "fleet/sides.hpp"
 
 namespace moshpit {
 namespace {
@@ -27,6 +28,9 @@ constexpr Duration slack_of_gathering = 3s;
 constexpr Duration longest_listening = 60s;
 constexpr std::uint64_t periods_of_listening = 8;
 constexpr std::size_t seals_kept = 16;
+// A member that keeps coming back for both has found no way to catch up, and gets its merge.
+constexpr Duration longest_refusal = 20s;
+constexpr std::uint64_t periods_of_refusal = 4;
 
 }  // namespace
 
@@ -298,18 +302,50 @@ std::size_t Leader::put_attendees_first(std::vector<Enrolment*>& members) const 
   return group_size_limit - 1;
 }
 
+// They become listeners, whose step fails. Returns the number of attendees that are left.
+std::size_t Leader::send_away(const Ruling& ruling, std::span<Enrolment*> members, Time now) {
+  const auto attendees = members.first(ruling.members.size());
+  const std::vector<bool> goes = not_worth_a_merge(ruling, members.size() > attendees.size());
+  bool keeps_a_host = false;
+  for (std::size_t i = 0; i < goes.size(); ++i)
+    keeps_a_host = keeps_a_host || (!goes[i] && attendees[i]->contact.is_host());
+  if (plan_.fragments == 1 || !keeps_a_host) return attendees.size();  // there is no replay
+  const std::uint64_t steps_of_refusal = periods_of_refusal * plan_.fragments;
+  std::vector<const Enrolment*> refused;
+  for (std::size_t i = 0; i < goes.size(); ++i) {
+    Enrolment& one = *attendees[i];
+    // A merge that has begun goes on with the other fragments.
+    const bool is_merging =
+        one.latest_attended == called_ && called_ + most_steps_at_once == repairs_until_;
+    if (!goes[i] || is_merging) continue;
+    if (one.steps_attended >= one.attended_at_refusal + plan_.fragments) one.refusals = 0;
+    if (one.refusals++ == 0) one.first_refusal = now;
+    if (one.refusals > steps_of_refusal && now > one.first_refusal + longest_refusal) continue;
+    one.attended_at_refusal = one.steps_attended;
+    one.is_awaited = false;
+    letters_.push_back({{one.contact.id}, Signal{Signal::Kind::refuses, open_->step}});
+    refused.push_back(&one);
+  }
+  std::ranges::stable_partition(
+      attendees, [&](const Enrolment* one) { return std::ranges::count(refused, one) == 0; });
+  return attendees.size() - refused.size();
+}
+
 // A step that most members have skipped would give the others an anchor of their own.
 void Leader::close(Time now) {
   const std::uint64_t step = open_->step;
   std::vector<Enrolment*> members = listeners(now);
-  const auto attendees = std::span(members).first(put_attendees_first(members));
+  auto attendees = std::span(members).first(put_attendees_first(members));
   const auto ahead =
       std::ranges::count_if(members, [step](auto* one) { return one->ready.step > step; });
   if (ahead >= std::ssize(attendees)) {
     letters_.push_back({this->members(), Signal{Signal::Kind::passed, step}});
   } else {
     Ruling ruling = calls_.ruling_for(step, attendees);
+
     if (ruling.repairs && !open_->merges_at && step > repairs_until_) return await_other_side(now);
+    attendees = attendees.first(send_away(ruling, members, now));
+    if (attendees.size() < ruling.members.size()) ruling = calls_.ruling_for(step, attendees);
     if (ruling.repairs) repairs_until_ = step + most_steps_at_once;
     note_attendance(attendees);
     StepCall call{.step = step,

@@ -84,6 +84,7 @@ class Leader {
   void close(Time now);
   std::vector<Enrolment*> listeners(Time now);
   std::size_t put_attendees_first(std::vector<Enrolment*>& members) const;
+  std::size_t send_away(const Ruling& ruling, std::span<Enrolment*> members, Time now);
   bool is_last(std::uint64_t step) const { return plan_.steps > 0 && step >= plan_.steps; }
   Duration slack() const;
   Duration round_trip() const;

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <utility>
 
+#include "base/fingerprint.hpp"
 #include "wire/provenance_messages.hpp"
 #include "wire/ruling_messages.hpp"
 
@@ -39,6 +40,8 @@ class LeaderTest : public ::testing::Test {
     for (Letter& letter : leader->take_letters()) {
       if (const auto* const one = std::get_if<StepCall>(&letter.message)) call = *one;
       if (const auto* const one = std::get_if<Welcome>(&letter.message)) welcome = *one;
+      const auto* const signal = std::get_if<Signal>(&letter.message);
+      if (signal != nullptr && signal->kind == Signal::Kind::refuses) refused = signal->step;
     }
   }
   void make_steps(std::uint64_t last) {
@@ -62,7 +65,62 @@ class LeaderTest : public ::testing::Test {
   std::optional<Leader> leader;
   StepCall call;
   Welcome welcome;
+  std::uint64_t refused = 0;
 };
+
+// Peers 0 and 1 have the best anchor, 2, and keep anchor 1. Peer 2 has less work.
+class LeaderOfSides : public LeaderTest {
+ protected:
+  LeaderOfSides() {
+    plan.mode = TrainingMode::automatic;
+    plan.fragments = 2;
+    note.tempo.emplace();
+    note.sketch = Sketch{1};
+    note.step_work = 1;
+    make_steps(2);
+  }
+
+  // Returns whether peer 2 attends the next step. Peer 3 is level, or else a listener.
+  bool admits(const Sketch& anchor, const Sketch& kept, bool has_listener) {
+    const std::uint64_t step = call.step + 1;
+    note.work = 10;
+    note.sketch = Sketch{2};
+    note.anchors.kept = {fingerprint_of(Sketch{1})};
+    begin(step, {0, 1});
+    if (!has_listener) begin(step, {3});
+    note.work = 5;
+    note.sketch = anchor;
+    note.anchors.kept = {fingerprint_of(kept)};
+    begin(step, {2});
+    wait(4s);
+    EXPECT_EQ(call.step, step);
+    EXPECT_EQ(call.attendees + (refused == step ? 1 : 0), has_listener ? 3U : 4U);
+    return refused != step;
+  }
+  bool merges() const { return decode_ruling(call.ruling, call.step).value_or(Ruling()).repairs; }
+};
+
+TEST_F(LeaderOfSides, APeerThatIsOnlyBehindIsMergedUnlessThatLeavesAListenerBehind) {
+  EXPECT_FALSE(admits({1}, {0}, true));
+  EXPECT_FALSE(merges());
+  EXPECT_TRUE(admits({1}, {0}, false));
+  EXPECT_TRUE(merges());
+}
+
+TEST_F(LeaderOfSides, APeerWithWorkOfItsOwnIsAlwaysMerged) {
+  EXPECT_TRUE(admits({3}, {1}, true));
+  EXPECT_TRUE(merges());
+}
+
+TEST_F(LeaderOfSides, APeerWithoutACommonAnchorIsRepairedOnlyIfItKeepsComingBack) {
+  for (int step = 0; step < 8; ++step) EXPECT_FALSE(admits({3}, {4}, false));
+  EXPECT_TRUE(admits({3}, {4}, false));
+}
+
+TEST_F(LeaderOfSides, AMergeThatHasBegunGoesOn) {
+  EXPECT_TRUE(admits({3}, {1}, false));
+  EXPECT_TRUE(admits({1}, {0}, true));
+}
 
 TEST_F(LeaderTest, AMemberThatMissedACallIsAwaitedAgainOnlyInTheLastStep) {
   make_steps(97);

@@ -18,6 +18,8 @@ constexpr Duration least_following = std::chrono::seconds(15);
 // A follower exchanges the model at most once in so many periods, which spares its sponsor's link.
 // One that could do so more often is fast enough for the rounds.
 constexpr int periods_of_a_cycle = 2;
+// A peer that has entered through a helper has its first tunnels by then.
+constexpr Duration time_to_link = std::chrono::seconds(2);
 // A sponsor can fail during the first download. Each further try may cost a whole download.
 constexpr int sponsors_tried = 3;
 // For a late peer to hear of the run's end, and to ask for the final state.
@@ -101,7 +103,9 @@ bool Attendance::expects_late_peer(Time now) const {
 Attendance::Actions Attendance::take(const Started& start, const Moment& moment) {
   if (is_ending(moment)) return {Next::back};
   footing_.note({.values = {}, .work = start.work});
-  return begin_detour(moment, true);
+  const Actions actions = begin_detour(moment, true);
+  if (!start.is_linked && moment.newest_step > 0) detour_.links_by = moment.now + time_to_link;
+  return actions;
 }
 
 // A link that cannot carry the results cannot replay them either. A peer that is still following
@@ -143,6 +147,8 @@ Attendance::Actions Attendance::end_without_state(const Moment& moment) {
 Attendance::Actions Attendance::take(const Replayed& replay, const Moment& moment) {
   if (is_ending(moment)) return end_without_state(moment);
   const bool listens = detour_.phase == Phase::listening;
+  if (!replay.has_donor && !listens && moment.now < detour_.links_by)
+    return {.next = Next::replay, .waits = true};
   const std::optional<Time> lacked = std::exchange(detour_.lacks_donor_since, std::nullopt);
   const Time since = lacked.value_or(moment.now - replay.sought);
   if (replay.has_donor) {

@@ -52,6 +52,7 @@ class Attendance {
   // The peer starts, with a replica of that much work. No StepLeft follows.
   struct Started {
     double work = 0;
+    bool is_linked = true;  // to any peer that trains
   };
   enum class Pace : std::uint8_t { sufficient, needs_longer_period, hopeless };
   // The fields without a comment are as in Replay.
@@ -136,6 +137,7 @@ class Attendance {
   struct Detour {
     Phase phase = Phase::none;
     bool is_start = false;
+    Time links_by{};  // until then, a donor may yet connect
     std::optional<Time> lacks_donor_since{};
     std::optional<std::uint64_t> first_goal{};
     Time near_since{};  // plus the time without a donor, which says nothing about the link

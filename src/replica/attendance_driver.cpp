@@ -170,7 +170,8 @@ void AttendanceDriver::step_ended(std::span<const StepAnchor> anchors, const Ste
 
 Task<Review> AttendanceDriver::join(RunState own) {
   if (!is_replica(layout_.plan(), own)) co_return Review();
-  const Attendance::Event started = Attendance::Started{own.work};
+  const Attendance::Event started =
+      Attendance::Started{own.work, !network_.linked_trainers().empty()};
   history_.set_base(std::move(own));
   Detour detour;
   const Next next = co_await drive(started, detour);
@@ -238,7 +239,7 @@ void AttendanceDriver::stand_aside() {
 void AttendanceDriver::begin_replay(const StepRequest& request) {
   const auto tempo = request.submission ? request.submission->provenance.tempo : std::nullopt;
   Replay::Start start{history_.base(), attendance_.footing().work(), tempo ? tempo->position : 0,
-                      history_.keeps_any()};
+                      !averager_.fleet().take_refusal() && history_.keeps_any()};
   replayer_.emplace(network_, layout_, std::move(start),
                     [this] { return sites_.proximity().likely_neighbors(); });
 }

@@ -275,6 +275,14 @@ TEST_F(Attending, AFollowerIsNoFasterThanTheMembers) {
   EXPECT_EQ(peer.shortest_exchange(3s), 3s);  // two fragments in two periods
 }
 
+TEST_F(Attending, ANewcomerWithoutLinksWaitsForThemBeforeItGivesUpTheReplay) {
+  at.newest_step = 10;
+  EXPECT_EQ(on(Attendance::Started{.is_linked = false}), Next::replay);
+  EXPECT_EQ(replay({.has_donor = false}), Next::replay);
+  at.now += 2s;
+  EXPECT_EQ(replay({.has_donor = false}), Next::rounds);
+}
+
 TEST_F(Attending, NoDetourBeginsAtTheEndOfTheRun) {
   at.newest_step = 100;
   at.has_slow_link = true;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hash.hpp"
 #include "base/norms.hpp"
 
 namespace moshpit {
@@ -19,14 +18,6 @@ constexpr std::size_t most_results = 1024;
 constexpr std::uint64_t steps_of_a_base = 256;
 
 }  // namespace
-
-std::uint64_t fingerprint_of(const Sketch& sketch) {
-  return checksum(std::as_bytes(std::span(sketch)));
-}
-
-std::uint64_t fingerprint_of(const Provenance& member) {
-  return member.sketch ? fingerprint_of(*member.sketch) : 0;
-}
 
 // A quarter of the parameters' size is 7 periods of int1. More than their size would never be sent.
 History::History(const RunPlan& plan)

@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "base/fingerprint.hpp"
 #include "base/packed.hpp"
 #include "base/provenance.hpp"
 #include "replica/holders.hpp"
@@ -28,10 +29,6 @@ struct StepAnchor {
   std::uint64_t step = 0;
   std::uint64_t position = 0;  // the run's optimizer steps
 };
-
-std::uint64_t fingerprint_of(const Sketch& sketch);
-// 0 without a sketch.
-std::uint64_t fingerprint_of(const Provenance& member);
 
 class History {
  public:

@@ -14,12 +14,6 @@ constexpr std::uint64_t most_periods_in_int4 = 16;
 // A side that has done nothing still has a weight, in case all are like that.
 constexpr double least_work = 1e-6;
 
-bool has_anchor(const Provenance& member, std::uint64_t fingerprint) {
-  return member.has_state && member.tempo &&
-         (fingerprint_of(member) == fingerprint ||
-          std::ranges::count(member.anchors.kept, fingerprint) > 0);
-}
-
 // Whether each member that lacks this anchor has the present one of a member that has it. If one of
 // two sides is still at that anchor, a repair loses no work.
 bool have_all_sides(std::span<const Provenance> members, std::uint64_t fingerprint) {

@@ -236,7 +236,7 @@ std::optional<FleetMessage> read_from(const proto::Part& in) {
 }
 
 std::optional<FleetMessage> read_from(const proto::Signal& in) {
-  if (in.kind() > static_cast<std::uint32_t>(Signal::Kind::lacks) || in.step() > step_limit)
+  if (in.kind() > static_cast<std::uint32_t>(Signal::Kind::refuses) || in.step() > step_limit)
     return std::nullopt;
   return Signal{static_cast<Signal::Kind>(in.kind()), in.step(),
                 std::chrono::microseconds(in.took_us())};

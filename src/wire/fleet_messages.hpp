@@ -129,6 +129,7 @@ struct Signal {
     uploads,  // the sender begins to send its parts of this step, and will want a receipt
     receipt,  // the last of them has come, `took` after that
     lacks,    // the sender does not hold all that was fetched
+    refuses,  // the leader does not merge this replica, so its peer is to catch up
   };
 
   Kind kind = Kind::leaves;
