@@ -239,7 +239,7 @@ class Optimizer(Optimizers):
         returns the loss. `batch_size` replaces the constructor's for this step.
         Of a list of optimizers, it leaves out those that the loop steps by itself.
         """
-        self._shared.refuse_step()
+        self._shared.close()
         given = self._model.closure
         given.step_begins(closure, self._model._mode == "collective" or self.finished)
         if loss is not None:
@@ -260,7 +260,7 @@ class Optimizer(Optimizers):
         memory, and return after the block, except in tensors that the block changes. All blocks
         between two steps see the same weights. Under torchrun, all ranks must enter the block.
 
-        It does nothing on a lone machine, after the run, and outside auto mode.
+        A step() ends it. It does nothing on a lone machine, after the run, and outside auto mode.
         """
         with contextlib.ExitStack() as block:
             if not (self.finished or self._is_busy or self._shared.is_open):
@@ -366,7 +366,7 @@ class Optimizer(Optimizers):
 
     def _step(self, returned_loss: object = None) -> None:
         refuse_graph_capture(self._model.devices)
-        self._shared.refuse_step()
+        self._shared.close()
         self._schedule.own_steps += 1
         if self.finished:
             if not self._has_warned_of_end:
@@ -480,7 +480,7 @@ class Optimizer(Optimizers):
 
     def _inner_step_begins(self, member: torch.optim.Optimizer) -> None:
         if not (self._is_busy or self.finished):
-            self._shared.refuse_step()
+            self._shared.close()
             self._model.turns.step_begins(member, self._model._mode)
 
     def _check_first_step(self) -> None:

@@ -93,12 +93,16 @@ class OneMachine(OptimizerRuns):
         own[:28] = 0
         self.assert_weights(own)
 
-    def test_a_step_in_the_block_is_refused_and_the_run_goes_on(self):
+    def test_a_step_in_the_block_goes_on_from_the_own_weights(self):
         self.start()
-        with self.optimizer.shared_weights():
-            self.assert_error("invalid_argument", "after the block", self.optimizer.step)
-        self.optimizer.step()
-        self.assertEqual(self.optimizer.steps_done, 2)
+        step(self.model, self.optimizer, batch_of(1))
+        expected = weights(self.model)
+        self.start()
+        self.optimizer.zero_grad()
+        loss_of(self.model, batch_of(1)).backward()
+        with shared_are(3), self.optimizer.shared_weights():
+            self.optimizer.step()
+        self.assert_weights(expected)
 
     def test_leaving_or_ending_in_the_block_keeps_the_local_work(self):
         for leave in (moshpit.Optimizer.close, moshpit.Optimizer.end_run):

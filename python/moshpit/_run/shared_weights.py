@@ -7,7 +7,6 @@ from typing import Optional
 import torch
 from torch import Tensor
 
-from moshpit import Error
 from moshpit._run.membership import Membership
 from moshpit._state.stash import Stash
 from moshpit._step.ranks import Ranks
@@ -50,11 +49,6 @@ class SharedWeights:
         """Call this before the Trainer reads the model."""
         self.close()
         self._parts = None
-
-    def refuse_step(self) -> None:
-        if self.is_open:
-            raise Error("invalid_argument", "step() was called inside shared_weights(), which is "
-                                            "for validating and saving: call it after the block.")
 
     def repeats_validation(self) -> bool:
         """Returns whether no average has arrived since the last call. All ranks call it."""
