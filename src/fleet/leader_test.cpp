@@ -71,9 +71,9 @@ class LeaderTest : public ::testing::Test {
 // Peers 0 and 1 have the best anchor, 2, and keep anchor 1. Peer 2 has less work.
 class LeaderOfSides : public LeaderTest {
  protected:
-  LeaderOfSides() {
+  explicit LeaderOfSides(std::uint32_t fragments = 2) {
     plan.mode = TrainingMode::automatic;
-    plan.fragments = 2;
+    plan.fragments = fragments;
     note.tempo.emplace();
     note.sketch = Sketch{1};
     note.step_work = 1;
@@ -121,6 +121,19 @@ TEST_F(LeaderOfSides, AMergeThatHasBegunGoesOn) {
   EXPECT_TRUE(admits({3}, {1}, false));
   EXPECT_TRUE(admits({1}, {0}, true));
 }
+
+TEST_F(LeaderOfSides, APeerIsMergedIfNoOtherCouldServeItsReplay) {
+  peers[0].addresses.clear();
+  peers[1].addresses.clear();
+  EXPECT_TRUE(admits({1}, {0}, true));
+}
+
+class LeaderOfOneFragment : public LeaderOfSides {
+ protected:
+  LeaderOfOneFragment() : LeaderOfSides(1) {}
+};
+
+TEST_F(LeaderOfOneFragment, APeerThatIsBehindIsMerged) { EXPECT_TRUE(admits({1}, {0}, true)); }
 
 TEST_F(LeaderTest, AMemberThatMissedACallIsAwaitedAgainOnlyInTheLastStep) {
   make_steps(97);
