@@ -13,6 +13,9 @@ from program_test import PATIENCE, ProgramTest, events, run
 from training_test import documented_events
 
 ENDLESS = ("--steps", "1000000000")
+# The parameters grow until all ReLUs are dead, and the data order is random. With this rate they
+# end at over a thousand times the size that counts as diverged.
+EXPLODING = ("--lr", "100")
 
 
 class Divergence(ProgramTest):
@@ -35,7 +38,7 @@ class Divergence(ProgramTest):
     def test_the_last_good_checkpoint_is_kept_named_and_resumed_from(self):
         self.train("--checkpoint-seconds", "0")
         self.assertEqual(len(self.files()), 3)
-        broken = self.member(*self.resume(*ENDLESS, "--lr", "5"))
+        broken = self.member(*self.resume(*ENDLESS, *EXPLODING))
         told = broken.next("diverged")
         self.assertEqual(set(told) - {"event"}, documented_events()["diverged"])
         self.assertIn("rose from", told["reason"])
@@ -57,9 +60,9 @@ class Divergence(ProgramTest):
 
     def test_the_message_says_how_to_go_on(self):
         self.train()
-        said = run("run", "--resume", self.folder, "--steps", "960", "--lr", "5").stdout
+        said = run("run", "--resume", self.folder, "--steps", "960", *EXPLODING).stdout
         good = f"{self.folder}/step-{20:020}.checkpoint"  # the extension has no closing step there
-        self.assertIn("--lr changes from 0.05 to 5", said)
+        self.assertIn("--lr changes from 0.05 to 100", said)
         self.assertEqual(said.count("Training has diverged"), 1, said)
         self.assertIn(f"The last good checkpoint, {good}, is kept", said)
         self.assertIn(f"'moshpit run --resume {self.folder}' with a lower --lr", said)
