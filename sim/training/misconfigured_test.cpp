@@ -34,18 +34,23 @@ bool mentions(const std::vector<std::string>& warnings, const std::string& text)
 
 // On slow links, the fourth machine's traffic also makes the period longer.
 TEST(Misconfigured, AHighLearningRateCostsTheOthersLittle) {
-  const auto loss_ratio = [](float factor, std::uint64_t seed, const NetworkModel& network) {
-    FleetOptions four = with_one_rate({1, 1, 1, 1}, factor, seed);
-    FleetOptions three = with_one_rate({1, 1, 1}, 1, seed);
-    four.network = three.network = network;
-    return final_loss(four) / final_loss(three);
+  const auto loss_of = [](std::size_t peers, float factor, std::uint64_t seed,
+                          const NetworkModel& network) {
+    FleetOptions options = with_one_rate(std::vector(peers, 1.0), factor, seed);
+    options.network = network;
+    return final_loss(options);
   };
-  for (const float factor : {100.0F, 15.0F}) {
-    EXPECT_LT(loss_ratio(factor, 1, {}), 1.03) << factor;
-    double on_slow_links = 0;
+  const auto on_slow_links = [&](std::size_t peers, float factor) {
+    double sum = 0;
     for (std::uint64_t seed = 1; seed <= 3; ++seed)
-      on_slow_links += loss_ratio(factor, seed, slow_links()) / 3;
-    EXPECT_LT(on_slow_links, factor == 100 ? 1.05 : 1.5) << factor;
+      sum += loss_of(peers, factor, seed, slow_links());
+    return sum;
+  };
+  const double three = loss_of(3, 1, 1, {});
+  const double three_on_slow_links = on_slow_links(3, 1);
+  for (const float factor : {100.0F, 15.0F, 6.0F}) {
+    EXPECT_LT(loss_of(4, factor, 1, {}) / three, 1.03) << factor;
+    EXPECT_LT(on_slow_links(4, factor) / three_on_slow_links, 1.05) << factor;
   }
 }
 

@@ -29,9 +29,10 @@ TrainingWarning outlier_warning(const std::string& peer, const Excess& excess) {
 
 TrainingWarning influence_warning(const std::string& peer, double times) {
   return {"influence " + peer,
-          fmt::format("{} counts less in the averages, because its updates have been too large for "
-                      "some time, lately {:.3g} times the usual ones. Check its learning rate, and "
-                      "whether it sums the loss where the others take the mean.",
+          fmt::format("{} counts less in the averages, because its updates have been large for "
+                      "some time, lately {:.3g} times the usual ones. That is harmless if it has "
+                      "new or different data. Otherwise check its learning rate, and whether it "
+                      "sums the loss where the others take the mean.",
                       peer, times)};
 }
 

@@ -53,6 +53,37 @@ TEST(Influence, OtherSettingsThanMostMembersHaveLeaveALargeUpdateOut) {
   EXPECT_EQ(factor_of_last(8, {0, 0, 0, 3}), 0.5);
 }
 
+// Beside three members with setup 1 and updates of norm 1.
+double factor_among_weights(Provenance member, double size_of_weights) {
+  std::vector members(3, auto_member(1));
+  for (Provenance& one : members) {
+    one.setup = 1;
+    one.tempo.value().stride.fastest_length = 1;
+  }
+  members.push_back(std::move(member));
+  for (Provenance& one : members) one.sketch = Sketch{size_of_weights};
+  return verdict_on(members, {Averaged::change, 20}).members.back().factor;
+}
+
+TEST(Influence, AnOutlierThatDataMayExplainOnlyCountsLess) {
+  Provenance member = auto_member(100);
+  member.setup = 1;
+  EXPECT_EQ(factor_among_weights(member, 50), 0);
+  EXPECT_DOUBLE_EQ(factor_among_weights(member, 200), 0.04);
+  EXPECT_EQ(factor_among_weights(member, 1e5), 1);
+  member.setup = 3;
+  EXPECT_EQ(factor_among_weights(member, 1e5), 0);
+}
+
+TEST(Influence, LongStepsWithOtherSettingsCountLessEvenInASmallUpdate) {
+  Provenance member = auto_member(1);
+  member.setup = 3;
+  for (const auto& [length, factor] : {std::pair(1.4F, 1.0), {3.0F, 0.25}, {6.0F, 0.0}}) {
+    member.tempo.value().stride.fastest_length = length;
+    EXPECT_DOUBLE_EQ(factor_among_weights(member, 200), factor);
+  }
+}
+
 TEST(Influence, AProbationHoldsInTheLastAverage) {
   Provenance member = auto_member(10);
   member.tempo.reset();

@@ -48,7 +48,11 @@ Stride common_stride(const std::vector<Provenance>& members, const GroupVerdict&
   Stride common;
   for (std::size_t i = 0; i < members.size(); ++i) {
     const std::optional<Tempo>& tempo = members[i].tempo;
-    if (tempo && weight_of(i) > 0) common.add(tempo->stride, weight_of(i) / total);
+    if (!tempo || weight_of(i) <= 0) continue;
+    Stride stride = tempo->stride;
+    // Or the gain would make up for the weight that the member has lost.
+    stride.fastest_length *= static_cast<float>(verdict.members[i].update_share);
+    common.add(stride, weight_of(i) / total);
   }
   return common;
 }

@@ -29,6 +29,10 @@ constexpr std::uint64_t enough_history = 8;
 // converged.
 constexpr double usual_decay = 0.99;
 
+// With other optimizer settings and steps of over so many times the others', a member's weight is
+// inverse to their variance.
+constexpr double similar_steps = 1.5;
+
 // Of those above 0. With an even number it is the larger of the middle two, so that of two members
 // the one with the smaller norms does not set the measure.
 Magnitude median_of(std::vector<Magnitude> all) {
@@ -100,22 +104,34 @@ void find_outliers(std::span<const Provenance> members, double factor, GroupVerd
   }
 }
 
-// Other data may explain an update beyond the limit, so it only counts less. Other optimizer
-// settings explain it better, and it is left out. On probation, the root of the limit applies.
-void bound_influence(std::span<const Provenance> members, GroupVerdict& verdict) {
+// The run's last average has no tempo, and the peer's steps before it were not judged.
+double tolerated_ratio(const Provenance& member, const Influence& influence) {
+  if (!is_on_probation(member.strikes)) return influence.has_odd_setup ? influence.limit : HUGE_VAL;
+  return influence.has_odd_setup && !member.tempo ? 0 : std::sqrt(influence.limit);
+}
+
+// Other data may explain an update beyond the limit, or even an outlier, so it only counts less.
+// Other optimizer settings explain it better, and it is left out.
+void bound_influence(std::span<const Provenance> members, double factor, GroupVerdict& verdict) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     MemberVerdict& one = verdict.members[i];
     const Influence influence = influence_of(members, i);
     if (influence.limit == 0) continue;
     one.batch_share = influence.batch_share;
-    const double usual = references_for(members, i, update_gauge, verdict.step_work).of_group;
+    double usual = references_for(members, i, update_gauge, verdict.step_work).of_group;
+    if (usual > 0) usual = std::max(usual, influence.harmless_norm);
     one.norm_limit = influence.limit * usual;
     one.update_ratio = usual > 0 ? members[i].gauges[update_gauge].now.norm / usual : 0;
-    const bool is_too_large = is_on_probation(members[i].strikes)
-                                  ? one.update_ratio > std::sqrt(influence.limit)
-                                  : one.update_ratio > influence.limit && influence.has_odd_setup;
+    one.update_ratio = std::max(one.update_ratio, influence.odd_step_ratio);
+    const bool is_too_large = one.update_ratio > tolerated_ratio(members[i], influence);
+    if (one.outlier && one.outlier->gauge == update_gauge && usual > 0 && influence.shares_setup &&
+        data_may_explain(members[i].gauges[update_gauge].now, members[i]))
+      one.outlier = excess_of(members, i, estimates_gauge, verdict.step_work, factor);
     if (!one.outlier && is_too_large) one.outlier = Excess{update_gauge, one.update_ratio};
     if (one.update_ratio > influence.limit) one.update_share = influence.limit / one.update_ratio;
+    if (influence.odd_step_ratio > similar_steps)
+      one.update_share =
+          std::min(one.update_share, std::pow(similar_steps / influence.odd_step_ratio, 2));
     if (one.update_ratio > 0)
       one.conduct = one.update_share < 1 ? Conduct::beyond_limit : Conduct::normal;
     if (one.outlier && one.outlier->gauge == update_gauge) one.conduct = Conduct::outlier;
@@ -194,7 +210,7 @@ GroupVerdict verdict_on(std::span<const Provenance> members, const VerdictRules&
   }
   if (rules.outlier_factor > 0) {
     find_outliers(members, rules.outlier_factor, verdict);
-    bound_influence(members, verdict);
+    bound_influence(members, rules.outlier_factor, verdict);
   }
   compare_states(members, rules, verdict);
   assign_weights(members, rules.what, verdict);
