@@ -28,6 +28,7 @@ from suite.task import ALONE, FLEETS, Task, train_in_one_process
 
 _WITH_TEXT = {"gpt": language.character_gpt, "fine-tuning": language.fine_tuning}
 _NAMES = [*synthetic.TASKS, *_WITH_TEXT]
+_GENERATED = synthetic.TASKS | synthetic.DIFFERENT_DATA
 _NOTABLE_SLOWDOWN = 1.25
 
 
@@ -36,8 +37,10 @@ def _parse() -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--fleets", nargs="+", choices=FLEETS, default=["equal"], help="default: equal")
-    add("--tasks", nargs="+", choices=_NAMES, default=_NAMES, metavar="TASK",
-        help=f"{', '.join(_NAMES)}; default: all. fine-tuning downloads a model of 90 MB")
+    add("--tasks", nargs="+", choices=[*_GENERATED, *_WITH_TEXT], default=_NAMES, metavar="TASK",
+        help=f"default: {', '.join(_NAMES)}, which downloads a model of 90 MB")
+    add("--different-data", dest="tasks", action="store_const", const=[*synthetic.DIFFERENT_DATA],
+        help=f"the tasks in which each peer has other data: {', '.join(synthetic.DIFFERENT_DATA)}")
     add("--seeds", nargs="+", type=command.at_least(0, int), default=[1], help="default: 1")
     add("--text", type=Path, help="for gpt and fine-tuning, such as a book, which may be gzipped; "
                                   "default: Python's language reference")
@@ -50,7 +53,7 @@ def _load(name: str, options: argparse.Namespace) -> Task:
     if name in _WITH_TEXT:
         task = _WITH_TEXT[name](read(options.text) if options.text else language.default_text())
     else:
-        task = synthetic.TASKS[name]
+        task = _GENERATED[name]
     return task._replace(lr=task.lr * options.lr_factor)
 
 

@@ -15,6 +15,7 @@ _INPUTS, _OUTPUTS, _LARGE_INPUTS = 192, 24, 3
 _FEATURES, _CLASSES, _HIDDEN = 32, 10, 64
 _PEER_WITH_ALL_CLASSES, _COMMON_CLASSES = 3, 8
 _ROWS, _RANK = 1000, 8
+_PEERS, _WORDS = 4, 128
 _SIDE = 12  # pixels
 
 
@@ -44,6 +45,7 @@ _CENTRES = 0.5 * _constants(2, _CLASSES, _FEATURES)
 _USERS, _ITEMS = 0.6 * _constants(3, 2, _ROWS, _RANK)
 _POPULARITY = 1 / (1.0 + _constants(4, _ROWS).argsort())  # Zipf's law, in no order
 _PATTERNS = _constants(5, _CLASSES, 4, 4).repeat(1, _SIDE // 4 + 1, _SIDE // 4 + 1)
+_SUCCESSORS = (0.7 * _constants(8, _WORDS, _RANK) @ _constants(9, _RANK, _WORDS)).exp()
 _TEACHER = _constants(6, _FEATURES, 16) / _FEATURES**0.5, _constants(7, 16, _CLASSES) / 4
 
 
@@ -78,6 +80,39 @@ def _clusters(model: nn.Module, size: int, generator: Generator, peer: Optional[
     labels = torch.randint(classes, (size,), generator=generator)
     inputs = _CENTRES[labels] + torch.randn(size, _FEATURES, generator=generator)
     return functional.cross_entropy(model(inputs), labels)
+
+
+def _own_classes(model: nn.Module, size: int, generator: Generator, peer: Optional[int]) -> Tensor:
+    """No two of four peers have a class in common. As in images, all inputs have a common part."""
+    own = torch.arange(_CLASSES) if peer is None else torch.arange(peer, _CLASSES, _PEERS)
+    labels = own[torch.randint(len(own), (size,), generator=generator)]
+    inputs = 0.5 + _CENTRES[labels] + torch.randn(size, _FEATURES, generator=generator)
+    return functional.cross_entropy(model(inputs), labels)
+
+
+def _parts(size: int, peer: Optional[int], count: int) -> Tensor:
+    """For each sample, which of `count` things are its peer's. Validation mixes all peers."""
+    peers = torch.arange(size) % _PEERS if peer is None else torch.full((size,), peer)
+    return torch.arange(count) % _PEERS == peers[:, None]
+
+
+def _own_scales(model: nn.Module, size: int, generator: Generator, peer: Optional[int]) -> Tensor:
+    """At each peer, another quarter of the inputs is five times as large as the rest."""
+    inputs = torch.randn(size, _INPUTS, generator=generator)
+    inputs *= torch.where(_parts(size, peer, _INPUTS), 2.0, 0.4)
+    return functional.mse_loss(model(inputs), _noisy(inputs @ _SLOPES, generator, peer))
+
+
+def _bigrams() -> nn.Module:
+    return nn.Sequential(nn.Embedding(_WORDS, _FEATURES), nn.Linear(_FEATURES, _WORDS))
+
+
+def _own_words(model: nn.Module, size: int, generator: Generator, peer: Optional[int]) -> Tensor:
+    """A word predicts the next one. Only the first quarter of the vocabulary is common."""
+    known = _parts(size, peer, _WORDS) | (torch.arange(_WORDS) < _WORDS // _PEERS)
+    words = known.float().multinomial(1, generator=generator)[:, 0]
+    following = (_SUCCESSORS[words] * known).multinomial(1, generator=generator)[:, 0]
+    return functional.cross_entropy(model(words), following)
 
 
 def _imitation(model: nn.Module, size: int, generator: Generator, peer: Optional[int]) -> Tensor:
@@ -130,4 +165,13 @@ TASKS = {
     "batch-norm": Task(_convnet, _sgd, 0.1, _textures, batch_size=16),
     "muon": Task(partial(_mlp, 3), _muon_and_adamw, 1e-2, _imitation, batch_size=16),
     "bf16": Task(partial(_mlp, 2, torch.bfloat16), adamw, 1e-2, _imitation, batch_size=16),
+}
+# The peers do about equally badly alone, so the first one stands for the median.
+DIFFERENT_DATA = {
+    "own-classes-adam": Task(partial(_mlp, 1), adamw, 5e-3, _own_classes, batch_size=32),
+    "own-classes-sgd": Task(partial(_mlp, 1), _sgd, 0.03, _own_classes, batch_size=32),
+    "own-words-adam": Task(_bigrams, adamw, 1e-2, _own_words, batch_size=64),
+    "own-words-sgd": Task(_bigrams, _sgd, 0.2, _own_words, batch_size=64),
+    "own-scales-adam": Task(_linear, adamw, 3e-3, _own_scales, batch_size=32),
+    "own-scales-sgd": Task(_linear, _sgd, 0.03, _own_scales, batch_size=32),
 }
