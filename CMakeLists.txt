@@ -44,7 +44,7 @@ moshpit_floor(run LINKS moshpit_train)
 # What passes over a whole model while its training stands still.
 moshpit_vectorise(src/average/apply.cpp src/base/norms.cpp src/train/estimates.cpp src/train/outer_optimizer.cpp src/train/slow_momentum.cpp
                   src/train/moshpit_sgd.cpp src/train/outer_steps.cpp src/train/step_effect.cpp src/train/weighted_mean.cpp
-                  src/auto/change_sketcher.cpp src/auto/pass_kernels.cpp src/auto/weight_memory.cpp
+                  src/auto/change_sketcher.cpp src/auto/drift.cpp src/auto/pass_kernels.cpp src/auto/weight_memory.cpp
                   src/codec/chunk_packer.cpp src/codec/packing.cpp src/codec/zero_masks.cpp)
 
 add_library(moshpit INTERFACE)

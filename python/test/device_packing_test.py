@@ -16,7 +16,7 @@ from unittest import mock
 import torch
 import torch.distributed as dist
 from devices import DEVICE, counts_traffic, fake
-from moshpit._state import device_packer, device_pass, device_rows
+from moshpit._state import device_drift, device_packer, device_pass, device_rows
 from optimizer_runs import TIMEOUT, OptimizerRuns
 from peer_threads import join, train_together
 from torch import nn
@@ -88,6 +88,25 @@ class Packing(OptimizerRuns):
         moved, averaged = map(sum, zip(*self.passes))
         self.assertGreater(averaged, 3 * PARAMETERS)
         self.assertLess(moved / averaged, 1)
+
+    def test_a_device_takes_its_drift_off_the_weights(self):
+        """Its steps go up, and those of the other peer down."""
+        pairs, moves = [mixed_model(DEVICE), mixed_model("cpu")], []
+
+        def iterate(index, optimizer, _done):
+            weights = pairs[index][0][3]
+            weights.grad = torch.full_like(weights, 2.0 * index - 1)
+            optimizer.step()
+
+        def measured(drift, advance, plain=device_drift.DeviceDrift.advance_to):
+            before, grows = drift._slab.own.sum().item(), advance > drift._advance
+            plain(drift, advance)
+            if grows and drift._slab.values.start > PARAMETERS / 2:
+                moves.append((drift._slab.own.sum().item() - before) / len(drift._slab.values))
+
+        with mock.patch.object(device_drift.DeviceDrift, "advance_to", measured):
+            train_together(pairs, iterate, 100, mode="auto", overlap=4)
+        self.assertLess(sum(moves), -0.02 * len(moves))
 
     def test_under_accelerate(self):
         import accelerate

@@ -65,10 +65,12 @@ std::string pass_message(const Pass& pass) {
   const bool packs = pass.order.kind == PassOrder::Kind::pack;
   std::string message;
   message.reserve((pass.means.size() + pass.taken.size() + 1) * (pass.range.size() / 5));
-  append_array(message, std::array{static_cast<double>(pass.order.kind),
-                                   static_cast<double>(pass.means.size()),
-                                   static_cast<double>(pass.taken.size()), pass.mean_pull,
-                                   pass.beyond, pass.beyond_per_share});
+  append_array(
+      message,
+      std::array{static_cast<double>(pass.order.kind), static_cast<double>(pass.means.size()),
+                 static_cast<double>(pass.taken.size()), pass.mean_pull, pass.beyond,
+                 pass.beyond_per_share, pass.drift.is_kept ? 1.0 : 0.0, pass.drift.advance,
+                 pass.drift.renewal});
   std::vector<std::int8_t> flips;
   for (std::uint32_t i = 0; packs && i < pass.chunks.size(); ++i) {
     append_flips(flips, pass.order.seed + i);

@@ -12,7 +12,8 @@ DevicePasses::DevicePasses(const FragmentShapes& shapes, const TrainedModel& mod
     : shapes_(shapes),
       model_(model),
       packer_(model.packer ? &*model.packer : nullptr),
-      is_loaded_(shapes.count()) {}
+      is_loaded_(shapes.count()),
+      has_drift_(shapes.count()) {}
 
 std::span<float> DevicePasses::part(std::uint32_t fragment) const {
   return model_.parameters.subspan(shapes_.range(fragment).begin, shapes_.range(fragment).size());
@@ -37,9 +38,16 @@ bool DevicePasses::pass(std::uint32_t fragment, OwnChange& change, const PassOrd
   if (!change.device_has_anchor() || !suits_device(next)) return false;
   auto result = result_from(next, packer_->pass(part(fragment), pass_message(next)));
   if (!result) return false;
+  has_drift_[fragment] = next.drift.is_kept;
   change.end_pass(order, *std::move(result));
   change.device_got_anchor();
   return true;
+}
+
+void DevicePasses::end_drift(std::uint32_t fragment) {
+  if (!is_in_use() || !has_drift_[fragment]) return;
+  has_drift_[fragment] = false;
+  packer_->pass(part(fragment), pass_message({shapes_.range(fragment), {}, {}, {}, {}}));
 }
 
 // A pack follows a local step, so by then the device knows how much memory training needs.

@@ -20,6 +20,8 @@ class DevicePasses {
   bool is_in_use() const { return packer_ != nullptr; }
   // False if nothing has changed, and the host is to make this pass.
   bool pass(std::uint32_t fragment, OwnChange& change, const PassOrder& order);
+  // Restores W for a pass of the host.
+  void end_drift(std::uint32_t fragment);
   // Copies the anchor to the device if it can make the next passes, or frees an outdated copy.
   void host_has_passed(std::uint32_t fragment, OwnChange& change, const PassOrder& order);
 
@@ -32,6 +34,7 @@ class DevicePasses {
   const TrainedModel& model_;
   const DevicePacker* packer_;
   std::vector<bool> is_loaded_;
+  std::vector<bool> has_drift_;
   bool was_tried_ = false;
 };
 

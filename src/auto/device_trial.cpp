@@ -71,6 +71,9 @@ bool agrees_with_host(const DevicePacker& packer) {
   full.mean_pull = 0.3;
   full.beyond = -0.8;
   full.beyond_per_share = 0.5;
+  DriftVector drift;
+  full.drift_on_host = plain.drift_on_host = &drift;
+  full.drift = {true, 1.5, 0.3};
   // The second pass shows what the first one has stored.
   plain.base = plain.anchor = full.anchor;
   return passes_alike(packer, full, memory) && passes_alike(packer, plain, memory);

@@ -88,17 +88,31 @@ class ChunkPasses {
   void pass_over(std::span<const Stretch> bundle, std::span<float> own) {
     const std::size_t first = bundle[0].first;
     if (pass_.order.notes_zeros) zeros_.note(chunk_, first, own, &pass_.anchor[offset_ + first]);
+    std::span<float> drift;
+    if (pass_.moves_drift()) {
+      drift = std::span(pass_.drift_on_host->values).subspan(offset_ + first, own.size());
+      add_drift(pass_.drift_on_host->advance, drift, own);
+    }
     if (pass_.overwrites) {
       std::copy_n(&pass_.anchor[offset_ + first], own.size(), own.begin());
-    } else if (pass_.changes_weights()) {
-      apply(bundle, own);
+    } else if (pass_.applies_means()) {
+      apply(bundle, own, drift);
     }
-    if (pass_.order.kind == PassOrder::Kind::apply) return;
-    for (const Stretch& one : bundle)
-      measure_and_pack(one, own.subspan(one.first - first, one.size));
+    if (pass_.order.kind != PassOrder::Kind::apply) {
+      for (const Stretch& one : bundle)
+        measure_and_pack(one, own.subspan(one.first - first, one.size));
+    }
+    if (!drift.empty()) add_drift(-pass_.drift.advance, drift, own);
   }
 
-  void apply(std::span<const Stretch> bundle, std::span<float> own) {
+  void learn(std::span<float> drift) {
+    const auto pull = static_cast<float>(pass_.beyond_per_share);
+    for (std::size_t i = 0; i < drift.size(); ++i)
+      room_[i] = -unpacked_.pulled[i] - pull * unpacked_.means[i];
+    renew_drift(pass_.drift.renewal, {room_.data(), drift.size()}, drift);
+  }
+
+  void apply(std::span<const Stretch> bundle, std::span<float> own, std::span<float> drift) {
     const std::size_t first = bundle[0].first;
     fetch_half_of_next(&pass_.anchor[offset_ + first], 0);
     for (const Stretch& one : bundle)
@@ -106,6 +120,7 @@ class ChunkPasses {
     fetch_half_of_next(&pass_.anchor[offset_ + first], 1);
     for (const Stretch& one : bundle)
       unpack_sum(pulls_, one, {}, {&unpacked_.pulled[one.first - first], one.size});
+    if (!drift.empty() && pass_.drift.renewal > 0) learn(drift);
     apply_means(pass_, offset_ + first, own, unpacked_);
     for (const Stretch& one : bundle) {
       rest_.add(offset_ + one.first, {&unpacked_.pulled[one.first - first], one.size});
@@ -151,6 +166,7 @@ class ChunkPasses {
 PassResult pass_on_host(const Pass& pass, const WeightMemory& weights) {
   PassResult total{.packed = {pass.range.size(), std::vector<PackedChunk>(pass.chunks.size())}};
   if (pass.order.notes_zeros) total.zeros = KeptZeros(pass.chunks.size());
+  if (pass.moves_drift()) pass.drift_on_host->values.resize(pass.range.size());
   const std::vector<Range> batches = batches_of(pass.chunks);
   std::vector<PassResult> results(batches.size());
   in_parallel(batches.size(), [&](std::size_t i) {
@@ -164,6 +180,10 @@ PassResult pass_on_host(const Pass& pass, const WeightMemory& weights) {
     std::ranges::transform(total.rest, one.rest, total.rest.begin(), std::plus());
     std::ranges::transform(total.change, one.change, total.change.begin(), std::plus());
     total.squares += one.squares;
+  }
+  if (pass.moves_drift()) {
+    pass.drift_on_host->advance = pass.drift.advance;
+    if (!pass.drift.is_kept) *pass.drift_on_host = {};
   }
   if (pass.order.copies_weights) total.weights = weights.copy(pass.range);
   return total;

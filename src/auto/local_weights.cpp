@@ -37,7 +37,8 @@ std::vector<Values> LocalWeights::read() const {
   return copies;
 }
 
-void LocalWeights::write(std::span<const float> weights) const {
+void LocalWeights::write(std::span<const float> weights) {
+  std::ranges::fill(drifts_, DriftVector());
   for (std::uint32_t i = 0; i < (model_.fetches_ranges ? shapes_.count() : 1); ++i) {
     const std::span<float> own = part(i, i);
     model_.fetch(own);
@@ -63,8 +64,9 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
     if (i != wanted.front() && !is_small && !memory.empty()) memory = in_place();
     const PassOrder order = orders[i].value_or(PassOrder());
     if (!memory.empty()) {
-      pass_over(changes[i], memory, order);
+      pass_over(i, changes[i], memory, order);
     } else if (!device_.pass(i, changes[i], order)) {
+      device_.end_drift(i);
       pass_by_copy(changes, orders, i, i);
       device_.host_has_passed(i, changes[i], order);
     }
@@ -72,10 +74,13 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
   return std::exchange(passed_, 0);
 }
 
-bool LocalWeights::pass_over(OwnChange& change, const WeightMemory& memory,
+bool LocalWeights::pass_over(std::uint32_t fragment, OwnChange& change, const WeightMemory& memory,
                              const PassOrder& order) {
-  const bool has_changed = change.has_news();
-  change.end_pass(order, pass_on_host(change.begin_pass(order), memory));
+  Pass pass = change.begin_pass(order);
+  // A device that makes the next pass could not restore W.
+  if (!device_.is_in_use() || &memory != &copy_) pass.drift_on_host = &drifts_[fragment];
+  const bool has_changed = change.has_news() || pass.moves_drift();
+  change.end_pass(order, pass_on_host(pass, memory));
   if (has_changed) passed_ += change.anchor().size();
   if (order.kind != PassOrder::Kind::apply) passed_ += change.anchor().size();
   return has_changed;
@@ -89,7 +94,7 @@ void LocalWeights::pass_by_copy(std::span<OwnChange> changes, const Orders& orde
   bool has_changed = false;
   for (std::uint32_t i = first; i <= last; ++i) {
     const std::optional<PassOrder>& order = orders[i];
-    if (order) has_changed = pass_over(changes[i], copy_, *order) || has_changed;
+    if (order) has_changed = pass_over(i, changes[i], copy_, *order) || has_changed;
   }
   if (has_changed) model_.store(values);
 }

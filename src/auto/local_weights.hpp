@@ -29,7 +29,7 @@ class LocalWeights {
 
   // A copy of each fragment's weights.
   std::vector<Values> read() const;
-  void write(std::span<const float> weights) const;
+  void write(std::span<const float> weights);
   // Returns over how many values it has passed, once for applying and once for packing.
   std::size_t pass(std::span<OwnChange> changes, const Orders& orders);
   bool packs_on_device() const { return device_.is_in_use(); }
@@ -37,7 +37,8 @@ class LocalWeights {
  private:
   std::span<float> part(std::uint32_t first, std::uint32_t last) const;
   WeightMemory in_place() const;
-  bool pass_over(OwnChange& change, const WeightMemory& memory, const PassOrder& order);
+  bool pass_over(std::uint32_t fragment, OwnChange& change, const WeightMemory& memory,
+                 const PassOrder& order);
   void pass_by_copy(std::span<OwnChange> changes, const Orders& orders, std::uint32_t first,
                     std::uint32_t last);
 
@@ -45,6 +46,7 @@ class LocalWeights {
   const TrainedModel& model_;
   WeightMemory copy_ = WeightMemory::of_floats({model_.parameters});
   DevicePasses device_{shapes_, model_};
+  std::vector<DriftVector> drifts_{shapes_.count()};
   std::size_t passed_ = 0;
 };
 

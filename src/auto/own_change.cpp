@@ -76,12 +76,23 @@ bool OwnChange::has_work_in(Codec codec) const {
          !(waiting_->is_partial && under_way_.empty());
 }
 
+// A checkpoint measures first, and then saves W itself.
+DriftOrder OwnChange::drift_order(const PassOrder& order) const {
+  if (order.copies_weights || is_discarded_) return {};
+  const bool pulls =
+      taken_.size() == 1 && !taken_[0].work.empty() && !has_jumped_ && kept_means_.size() == means_;
+  DriftOrder drift = drift_.order(pulls, steps_ahead_ + steps_waiting_);
+  if (order.kind == PassOrder::Kind::measure) drift.advance = 0;
+  return drift;
+}
+
 Pass OwnChange::begin_pass(const PassOrder& order) {
   if (order.copies_weights && waiting_) waiting_->weights = {};  // to make room for the next copy
   Pass pass{range_, chunks_, order, base_, anchor_, is_discarded_, taken_};
   pass.means = kept_means_;
   pass.under_way = under_way_;
   pass.rounding_seed = roundings_.next();
+  pass.drift = drift_order(order);
   // A jump cannot be told from the means beside it, so those are taken plainly.
   if (has_jumped_ || means_ == 0) {
     for (TakenWork& one : pass.taken) one.pull = 1;
@@ -98,6 +109,7 @@ Pass OwnChange::begin_pass(const PassOrder& order) {
 }
 
 void OwnChange::end_pass(const PassOrder& order, PassResult result) {
+  drift_.pass_ended(drift_order(order), steps_ahead_ + steps_waiting_);
   if (has_news()) device_has_anchor_ = false;
   if (is_discarded_) steps_ahead_ = 0;
   if (order.notes_zeros && steps_ahead_ > 0) zeros_ = std::move(result.zeros);

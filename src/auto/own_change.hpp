@@ -59,7 +59,10 @@ class OwnChange {
 
   // --- the training side ---
 
-  void local_step_ended() { ++steps_ahead_; }
+  void local_step_ended() {
+    ++steps_ahead_;
+    drift_.local_step_ended();
+  }
   void take_back_steps(std::uint64_t count) { steps_ahead_ -= std::min(steps_ahead_, count); }
   // The averaging side must not run between these two. A pass that has changed nothing need not
   // end.
@@ -68,6 +71,9 @@ class OwnChange {
   // The weights have been set to something that the anchor lacks.
   void continue_work();
 
+  Drift& drift() { return drift_; }
+  // Whether a pass would change the weights.
+  bool needs_pass() const { return has_news() || drift_.is_due(); }
   bool is_discarded() const { return is_discarded_; }
   bool has_news() const { return is_discarded_ || means_ > 0 || base_.data() != anchor_.data(); }
   // The local steps since the latest pack, and those in the waiting work.
@@ -85,6 +91,7 @@ class OwnChange {
 
  private:
   void move_anchor(Values anchor);
+  DriftOrder drift_order(const PassOrder& order) const;
 
   Range range_;
   std::span<const ChunkShape> chunks_;
@@ -93,6 +100,7 @@ class OwnChange {
   std::optional<PackedWork> waiting_;
   Packed under_way_;
   KeptZeros zeros_;
+  Drift drift_;
   // Of the means that the weights lack.
   std::vector<TakenWork> taken_;
   Merge merges_{0, 0};  // their sum

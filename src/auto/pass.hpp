@@ -9,7 +9,8 @@
 //   rest   = share * pulled + (beyond + share * beyond_per_share) * moved
 //   W     += moved + rest
 //
-// Then it measures W - anchor, and packs that less what is under way.
+// Then it measures W - anchor, and packs that less what is under way. Where a drift is corrected
+// (drift.hpp), it restores W before all this, and takes the advance off again at the end.
 #pragma once
 
 #include <algorithm>
@@ -18,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "auto/drift.hpp"
 #include "auto/kept_zeros.hpp"
 #include "base/fragments.hpp"
 #include "base/stride.hpp"
@@ -56,10 +58,14 @@ struct Pass {
   Packed under_way{};
   std::vector<Packed> means{};
   std::uint64_t rounding_seed = 0;  // of 16-bit weights
+  DriftOrder drift{};
+  DriftVector* drift_on_host = nullptr;  // the CPU corrects no drift without it
 
-  bool changes_weights() const {
-    return overwrites || !means.empty() || base.data() != anchor.data();
+  bool applies_means() const { return !means.empty() || base.data() != anchor.data(); }
+  bool moves_drift() const {
+    return drift_on_host != nullptr && (drift.is_kept || !drift_on_host->values.empty());
   }
+  bool changes_weights() const { return overwrites || applies_means() || moves_drift(); }
 };
 
 // Removes stretches of up to four blocks in all from the front, and returns them. A tensor of a few

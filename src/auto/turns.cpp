@@ -79,6 +79,7 @@ StepRequest Turns::begin_change(Step& step) {
   const std::uint32_t fragment = step.fragment;
   const std::uint64_t steps =
       step.order.saves_work ? 0 : local_.changes()[fragment].steps_waiting();
+  step.local_steps = steps;
   parts_[fragment].steps_begun += steps;
   parts_[fragment].is_empty = parts_[fragment].is_empty && steps == 0;
   if (parts_[fragment].is_empty && strikes_ > 0) step.order.samples = 0;  // or it dilutes the mean
@@ -262,6 +263,8 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
   const bool is_merged = follows_rule && counts && !review.is_behind;
+  if (is_merged && step.work)
+    change.drift().observe(step.work->fresh, step.local_steps, tempo->stride);
   Packed taken;
   if (step.work && had_weight)
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);

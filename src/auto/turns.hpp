@@ -81,7 +81,8 @@ class Turns {
     std::optional<PackedWork> work{};
     Values given{};  // the buffers of a check, or the state of a closing step
     bool was_discarded = false;
-    std::uint32_t strikes = 0;  // in its note
+    std::uint32_t strikes = 0;      // in its note
+    std::uint64_t local_steps = 0;  // in its work
   };
 
   StepRequest begin_change(Step& step);

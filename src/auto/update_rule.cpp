@@ -2,22 +2,15 @@
 
 #include <algorithm>
 #include <cmath>
-#include <functional>
-#include <numeric>
 
 namespace moshpit {
 namespace {
 
-// Running means cover about so many turns, or more.
-constexpr double turns_remembered = 5;
 // In some directions, a peer's own distance from the mean has changed its sign by the time that the
 // mean arrives. The pull adds to it there, by less than the rest of a period damps away.
 constexpr double pull_of_a_mean = 0.5;
 // A lead of 0.75. With more, the rounding errors of one bit would build up in it.
 constexpr double largest_gain = 4;
-// In local steps, for each of the trend's three stages. Together they look past the ten steps over
-// which an optimizer's own momentum makes even pure noise look straight.
-constexpr double steps_of_a_stage = 12;
 // Noise alone gives the running mean of the cosines about this size.
 constexpr double straightness_by_chance = 0.03;
 // From this much beyond chance on, the fleet is plainly making progress.
@@ -54,17 +47,7 @@ double warmth_at(std::uint64_t position, std::uint64_t last_position) {
   return std::min(1.0, static_cast<double>(position) / steps);
 }
 
-double dot(const ChangeSketch& one, const ChangeSketch& other) {
-  return std::inner_product(one.begin(), one.end(), other.begin(), 0.0, std::plus(),
-                            [](double first, double second) { return first * second; });
-}
-
 }  // namespace
-
-double UpdateRule::RunningMean::add(double value, double turns) {
-  count_ = std::min(count_ + 1, std::max(turns, turns_remembered));
-  return value_ += (value - value_) / count_;
-}
 
 Stride UpdateRule::report(const ChangeSketch& change, std::uint64_t steps) {
   const auto usual_steps = static_cast<float>(own_steps_.add(static_cast<double>(steps)));
@@ -76,18 +59,11 @@ Stride UpdateRule::report(const ChangeSketch& change, std::uint64_t steps) {
 
 // Returns the cosine between the group's mean and the trend before it, if there is one.
 std::optional<double> UpdateRule::follow_direction(const Stride& group) {
-  const double lengths = std::sqrt(dot(group.change, group.change) * dot(trend_[2], trend_[2]));
+  const double lengths =
+      std::sqrt(dot(group.change, group.change) * dot(trend_.value(), trend_.value()));
   std::optional<double> cosine;
-  if (lengths > 0) cosine = dot(group.change, trend_[2]) / lengths;
-  const auto share =
-      static_cast<float>(group.fastest_steps / (steps_of_a_stage + group.fastest_steps / 2));
-  const ChangeSketch* input = &group.change;
-  for (ChangeSketch& stage : trend_) {
-    for (std::size_t i = 0; i < stage.size(); ++i) {
-      stage[i] = std::lerp(stage[i], (*input)[i], std::min(share, 1.0F));
-    }
-    input = &stage;
-  }
+  if (lengths > 0) cosine = dot(group.change, trend_.value()) / lengths;
+  trend_.add(group.change, group.fastest_steps);
   return cosine;
 }
 
@@ -102,8 +78,7 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
   if (group.steps <= 0) return;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
   const std::optional<double> cosine = follow_direction(group);
-  const double turns_of_trend =
-      static_cast<double>(trend_.size()) * steps_of_a_stage / group.fastest_steps;
+  const double turns_of_trend = SketchTrend::age / group.fastest_steps;
   const double straightness = cosine ? straightness_.add(*cosine, turns_of_trend) : 0;
   const double of_fastest = double{group.fastest_length} * group.fastest_length;
   const double shortfall = of_mean > 0 ? std::max(1.0, of_fastest / of_mean) : 1;  // squared

@@ -27,14 +27,15 @@
 // 7. The last average is exact, so the ones just before it would only add errors that training has
 //    no time to correct. They take no work, and the owners drop their residuals, for which
 //    training has made up by then.
+// 8. A peer whose data differ from the others' takes its pull in advance (drift.hpp).
 //
 // UpdateRule measures the lead of one fragment. A lone peer has none. Pure.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 
+#include "auto/sketch_trend.hpp"
 #include "base/packed.hpp"
 #include "base/stride.hpp"
 
@@ -60,23 +61,14 @@ class UpdateRule {
   double gain() const { return gain_; }
 
  private:
-  class RunningMean {
-   public:
-    double add(double value, double turns = 0);
-
-   private:
-    double value_ = 0;
-    double count_ = 0;
-  };
-
   std::optional<double> follow_direction(const Stride& group);
 
-  RunningMean own_steps_;
-  RunningMean own_squares_;
-  RunningMean squares_of_mean_;
-  std::array<ChangeSketch, 3> trend_{};  // each a running mean of the one before
-  RunningMean straightness_;
-  RunningMean lasting_straightness_;
+  TurnMean own_steps_;
+  TurnMean own_squares_;
+  TurnMean squares_of_mean_;
+  SketchTrend trend_;
+  TurnMean straightness_;
+  TurnMean lasting_straightness_;
   double gain_ = 1;
   double gain_of_lead_ = 1;  // the owners' momentum makes the rest
   float own_progress_ = 0;   // as Stride::progress

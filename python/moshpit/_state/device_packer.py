@@ -13,7 +13,8 @@ from torch import Tensor
 
 from moshpit._base.log import logger
 from moshpit._state.bus import FLAT_SIZE
-from moshpit._state.device_pass import DevicePass, Weights, arrays_in
+from moshpit._state.device_drift import DeviceDrift, DriftOrder
+from moshpit._state.device_pass import DevicePass, Weights, arrays_in, drift_order_in
 from moshpit._state.device_rows import Constants, RowKernels
 from moshpit._state.device_slab import BLOCK, MATRICES, Slab
 from moshpit._state.tensors import is_plain
@@ -36,18 +37,20 @@ class DevicePacker:
         slab = min(_LARGEST_SLAB, max(fitting, parameters // _MOST_SLABS))
         self._slab_rows, self._temporary = slab // BLOCK, _TEMPORARY_PIECES * min(slab, FLAT_SIZE)
         self._slabs: dict[range, dict[Slab, RowKernels]] = {}
+        self._drifts: dict[range, dict[Slab, DeviceDrift]] = {}
         self._room: Optional[Tensor] = None
         self._constants: Optional[Constants] = None
         self._trial: Optional[Weights] = None
         self._obstacle = ""
         self._has_checked_memory = False
+        self._drift_fits: Optional[bool] = None
 
     def prepare(self, is_trusted: bool, tensors: Collection[Tensor]) -> bool:
         if not all(is_plain(one) and one.device == self._device for one in tensors):
             self._give_up("the parameters are sharded, or not all on one device")
         if not is_trusted:
             self._give_up("the device's results differ from the CPU's")
-        if not self._has_checked_memory and self._lacks_memory():
+        if not self._has_checked_memory and self._lacks_memory(self._bytes_needed()):
             self._give_up(f"the device lacks {self._bytes_needed() / 1e9:.2g} GB of free memory")
         self._has_checked_memory = True
         torch.zeros((), device=self._device).cpu()  # waits for the batch
@@ -58,6 +61,7 @@ class DevicePacker:
 
     def load(self, part: range, message: bytes, anchor_of: Callable[[range], Tensor]) -> None:
         self._slabs.pop(part, None)
+        self._drifts[part] = {}
         if not message:
             return
         anchor = anchor_of(part)
@@ -74,10 +78,13 @@ class DevicePacker:
                 slab.anchor.copy_(slab.flat_to_own())
 
     def make_pass(self, part: range, message: bytes, weights: Weights, answers: bool) -> bytes:
-        work = None
+        work, drift = None, drift_order_in(message)
+        if drift.is_kept and part != _TRIAL and not self._has_room_for_drift():
+            drift = DriftOrder()
         if not self._obstacle:
             with self._attempt():
-                work = DevicePass(message, self._slabs[part], self._device)
+                work = DevicePass(message, self._slabs[part], self._device, drift,
+                                  self._drifts[part])
                 # PyTorch's allocator keeps this memory.
                 torch.empty(self._temporary, dtype=torch.float32, device=self._device)
         if not self._all_ranks_can() or work is None:
@@ -108,7 +115,17 @@ class DevicePacker:
     def _bytes_needed(self) -> int:
         return 4 * (self._parameters + MATRICES * self._slab_rows * BLOCK + self._temporary)
 
-    def _lacks_memory(self) -> bool:
+    def _has_room_for_drift(self) -> bool:
+        if self._drift_fits is None:
+            needed = 4 * (self._parameters + self._slab_rows * BLOCK)
+            self._drift_fits = not self._sum_of_ranks(float(self._lacks_memory(needed)))
+            if not self._drift_fits:
+                logger.warning("This machine's data seem to differ from the others'. Correcting "
+                               "its drift needs %.2g GB more of free device memory, so the model "
+                               "may learn less from them. Try a smaller batch.", needed / 1e9)
+        return self._drift_fits
+
+    def _lacks_memory(self, needed: int) -> bool:
         """The anchors might fit between two steps, and then make the next batch fail."""
         backend: Any = getattr(torch, self._device.type, None)
         try:
@@ -116,7 +133,7 @@ class DevicePacker:
             peak = backend.max_memory_allocated(self._device)
         except (AttributeError, RuntimeError):  # the backend or its allocator does not tell
             return False
-        return bool(_HEADROOM * peak + self._bytes_needed() > room)
+        return bool(_HEADROOM * peak + needed > room)
 
     @contextlib.contextmanager
     def _attempt(self) -> Iterator[None]:
@@ -134,6 +151,7 @@ class DevicePacker:
     def _give_up(self, reason: str) -> None:
         self._obstacle = self._obstacle or reason
         self._slabs.clear()
+        self._drifts.clear()
         self._room = None
 
 

@@ -9,6 +9,7 @@ from typing import Callable, NamedTuple, Optional, Union
 import torch
 from torch import Tensor
 
+from moshpit._state.device_drift import DeviceDrift, DriftOrder
 from moshpit._state.device_rows import ROW_BYTES, PackedRows, RowKernels
 from moshpit._state.device_slab import BLOCK, LANES, Slab
 
@@ -29,6 +30,10 @@ def arrays_in(message: bytes) -> Iterator[slice]:
         size = int.from_bytes(message[begin - _WORD:begin], "little")
         yield slice(begin, begin + size)
         begin += size + -size % _WORD + _WORD
+
+
+def drift_order_in(message: bytes) -> DriftOrder:
+    return DriftOrder(*memoryview(message[next(arrays_in(message))]).cast("d")[-3:])
 
 
 class _Upload:
@@ -57,12 +62,18 @@ class _Upload:
 
 
 class DevicePass:
-    def __init__(self, message: bytes, slabs: dict[Slab, RowKernels], device: torch.device) -> None:
+    def __init__(self, message: bytes, slabs: dict[Slab, RowKernels], device: torch.device,
+                 drift: DriftOrder, drifts: dict[Slab, DeviceDrift]) -> None:
         """Takes the memory that the kernels need, so a lack of it changes no weight."""
         self._slabs, upload = slabs, _Upload(message, device)
         numbers, flips, *arrays = arrays_in(message)
         self._kind, means, taken, *factors = memoryview(message[numbers]).cast("d")
-        self._mean_pull, self._beyond, self._beyond_per_share = factors
+        self._mean_pull, self._beyond, self._beyond_per_share = factors[:3]
+        self._drift, self._drifts = drift, drifts
+        if self._drift.is_kept and not drifts:
+            drifts.update({slab: DeviceDrift(slab) for slab in slabs})
+        if self._drift.renewal:
+            self._latest_drift = torch.empty_like(max((slab.own for slab in slabs), key=len))
         given = (upload.packed(*arrays[i:i + 5]) for i in range(0, len(arrays), 5))
         self._means = [next(given) for _ in range(int(means))]
         self._taken = [next(given) for _ in range(int(taken))]
@@ -80,15 +91,25 @@ class DevicePass:
 
     def run(self, weights: Weights, answers: bool) -> bytes:
         measures = answers and self._kind != _APPLY
-        for slab, kernels in self._slabs.items() if self._means or measures else ():
-            pulled = self._pulled(slab, kernels)
+        changes = bool(self._means or self._drifts)
+        for slab, kernels in self._slabs.items() if changes or measures else ():
+            pulled, drift = self._pulled(slab, kernels), self._drifts.get(slab)
             weights.read(slab.values, slab.flat)
             own = slab.flat_to_own()
             if self._means:
+                if drift:
+                    drift.advance_to(0)
                 self._apply(slab, kernels, pulled)
+            if drift:
+                drift.advance_to(self._drift.advance)
+            if changes:
                 weights.write(slab.values, slab.own_to_flat())
             if measures:
+                if drift:
+                    drift.add(self._drift.advance)
                 self._pack(slab, kernels, own.sub_(slab.anchor))
+        if not self._drift.is_kept:
+            self._drifts.clear()
         return self._results.cpu().numpy().tobytes() if answers else b""
 
     def _pulled(self, slab: Slab, kernels: RowKernels) -> Optional[Tensor]:
@@ -103,7 +124,10 @@ class DevicePass:
 
     def _apply(self, slab: Slab, kernels: RowKernels, pulled: Optional[Tensor]) -> None:
         beyond: Union[float, Tensor] = self._beyond + self._beyond_per_share
+        latest = None
         if pulled is not None:
+            if self._drift.renewal:
+                latest = torch.neg(pulled, out=self._latest_drift[:len(pulled)])
             if self._mean_pull:
                 share = self._share_of_pull(slab, pulled)
                 pulled.mul_(share)
@@ -111,9 +135,13 @@ class DevicePass:
             slab.own.add_(pulled)
             kernels.add_to_sketch(pulled, self._rest)
         for mean in map(kernels.unpacked, self._means):
+            if latest is not None:
+                latest.sub_(mean, alpha=self._beyond_per_share)
             slab.anchor.add_(mean)
             slab.own.add_(mean).add_(mean.mul_(beyond))
             kernels.add_to_sketch(mean, self._rest)
+        if latest is not None:
+            self._drifts[slab].renew(self._drift.renewal, latest)
 
     def _share_of_pull(self, slab: Slab, pulled: Tensor) -> Tensor:
         spare = slab.scratch[0]
