@@ -66,6 +66,8 @@ add_executable(check_scaling scenarios/check_scaling.cpp)
 target_link_libraries(check_scaling PRIVATE moshpit_training_trials)
 add_executable(check_fleet scenarios/check_fleet.cpp scenarios/stand_in_chunk_layout.cpp)
 target_link_libraries(check_fleet PRIVATE moshpit_training_trials)
+add_executable(measure_worth scenarios/measure_worth.cpp scenarios/stand_in_chunk_layout.cpp)
+target_link_libraries(measure_worth PRIVATE moshpit_training_trials CLI11::CLI11)
 add_executable(measure_preemption scenarios/measure_preemption.cpp)
 target_link_libraries(measure_preemption PRIVATE moshpit_training_trials)
 # In one thread TSan has nothing to find.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <fmt/format.h>
 #include <map>
 #include <memory>
@@ -60,7 +61,8 @@ struct FleetPeer final : Study {
     return from_seconds(seconds(local_step) * (0.95 + 0.1 * random.unit()));
   }
   double work() override {
-    uncounted_samples += fleet_batch;
+    model.reach(trainee->auto_training().position());
+uncounted_samples += fleet_batch;
     return fleet_batch;
   }
   void settled(const StepReport& report, Duration) override { on_step(report); }
@@ -89,6 +91,7 @@ class FleetBenchmark {
         world_(seed, row.network()) {}
 
   FleetFigures run();
+TrainedFleet train(const LetterTask& task);
 
  private:
   void found();
@@ -141,10 +144,26 @@ FleetFigures FleetBenchmark::run() {
   return figures_;
 }
 
+TrainedFleet FleetBenchmark::train(const LetterTask& task) {
+data_.task = task;
+found();
+figures_ = {};
+const Time began = world_.now();
+const Time deadline = began + 3 * static_cast<Duration::rep>(task.steps) * machines_[0].local_step;
+while (world_.now() < deadline) {
+tick();
+for (const auto& peer : peers_) {
+if (peer && !peer->joins_since && peer->trainee->is_finished()) return {peer->model.validation_loss(), world_.now() - began, figures_.period()};
+}
+for (std::size_t i = 0; row_.has_churn() && i < row_.peers; ++i) draw_death(i);
+}
+return {HUGE_VAL, world_.now() - began, figures_.period()};
+}
+
 void FleetBenchmark::found() {
   StandInModel model(data_, row_.has_moments, random_.fork());
   plan_ = plan_for(model.trained(), TrainingMode::automatic);
-  plan_.steps = steps_for(plan_, 1'000'000);                    // the run does not end
+  plan_.steps = steps_for(plan_, data_.task ? data_.task->steps : 1'000'000);  // or endless
   plan_.grid = Grid::fitting(row_.peers, plan_.largest_group);  // as min_peers chooses it
   for (const FleetMachine& machine : machines_) world_.add_host(machine.host);
   for (std::size_t i = 0; i < row_.peers; ++i) start(i, false);
@@ -294,6 +313,13 @@ double FleetBenchmark::most_work() const {
 }
 
 }  // namespace
+
+TrainedFleet train_fleet(FleetRow row, const LetterTask& task) {
+constexpr double in_whole_chunks = 4.0 * 194 * 256 * stand_in_scale;
+row.millions = (in_whole_chunks + 1) / 1e6;
+const FleetLog no_log;
+return FleetBenchmark(row, task.seed, no_log).train(task);
+}
 
 FleetFigures run_fleet(const FleetRow& row, std::uint64_t seed, const FleetLog& log) {
   return FleetBenchmark(row, seed, log).run();

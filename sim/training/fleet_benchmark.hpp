@@ -11,6 +11,7 @@
 
 #include "sim/training/fleet_figures.hpp"
 #include "sim/training/fleet_row.hpp"
+#include "sim/training/letter_model.hpp"
 
 namespace moshpit::sim {
 
@@ -18,5 +19,14 @@ using FleetLog = std::function<void(const std::string&)>;
 
 // `log`, if set, gets a line for each death, each join, and each step of the traced machine.
 FleetFigures run_fleet(const FleetRow& row, std::uint64_t seed, const FleetLog& log = {});
+
+struct TrainedFleet {
+double loss = 0;   // infinite if the run has not ended in three times its time
+Duration took{0};  // from the first step to the final model
+double period = 0;  // in seconds
+};
+
+// A whole run of the task, with the traffic of 25M parameters.
+TrainedFleet train_fleet(FleetRow row, const LetterTask& task);
 
 }  // namespace moshpit::sim
