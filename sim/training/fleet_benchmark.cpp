@@ -62,7 +62,7 @@ struct FleetPeer final : Study {
   }
   double work() override {
     model.reach(trainee->auto_training().position());
-uncounted_samples += fleet_batch;
+    uncounted_samples += fleet_batch;
     return fleet_batch;
   }
   void settled(const StepReport& report, Duration) override { on_step(report); }
@@ -91,7 +91,7 @@ class FleetBenchmark {
         world_(seed, row.network()) {}
 
   FleetFigures run();
-TrainedFleet train(const LetterTask& task);
+  TrainedFleet train(const LetterTask& task);
 
  private:
   void found();
@@ -145,19 +145,21 @@ FleetFigures FleetBenchmark::run() {
 }
 
 TrainedFleet FleetBenchmark::train(const LetterTask& task) {
-data_.task = task;
-found();
-figures_ = {};
-const Time began = world_.now();
-const Time deadline = began + 3 * static_cast<Duration::rep>(task.steps) * machines_[0].local_step;
-while (world_.now() < deadline) {
-tick();
-for (const auto& peer : peers_) {
-if (peer && !peer->joins_since && peer->trainee->is_finished()) return {peer->model.validation_loss(), world_.now() - began, figures_.period()};
-}
-for (std::size_t i = 0; row_.has_churn() && i < row_.peers; ++i) draw_death(i);
-}
-return {HUGE_VAL, world_.now() - began, figures_.period()};
+  data_.task = task;
+  found();
+  figures_ = {};
+  const Time began = world_.now();
+  const Time deadline =
+      began + 3 * static_cast<Duration::rep>(task.steps) * machines_[0].local_step;
+  while (world_.now() < deadline) {
+    tick();
+    for (const auto& peer : peers_) {
+      if (peer && !peer->joins_since && peer->trainee->is_finished())
+        return {peer->model.validation_loss(), world_.now() - began, figures_.period()};
+    }
+    for (std::size_t i = 0; row_.has_churn() && i < row_.peers; ++i) draw_death(i);
+  }
+  return {HUGE_VAL, world_.now() - began, figures_.period()};
 }
 
 void FleetBenchmark::found() {
@@ -315,10 +317,10 @@ double FleetBenchmark::most_work() const {
 }  // namespace
 
 TrainedFleet train_fleet(FleetRow row, const LetterTask& task) {
-constexpr double in_whole_chunks = 4.0 * 194 * 256 * stand_in_scale;
-row.millions = (in_whole_chunks + 1) / 1e6;
-const FleetLog no_log;
-return FleetBenchmark(row, task.seed, no_log).train(task);
+  constexpr double in_whole_chunks = 4.0 * 194 * 256 * stand_in_scale;
+  row.millions = (in_whole_chunks + 1) / 1e6;
+  const FleetLog no_log;
+  return FleetBenchmark(row, task.seed, no_log).train(task);
 }
 
 FleetFigures run_fleet(const FleetRow& row, std::uint64_t seed, const FleetLog& log) {

@@ -21,9 +21,9 @@ using FleetLog = std::function<void(const std::string&)>;
 FleetFigures run_fleet(const FleetRow& row, std::uint64_t seed, const FleetLog& log = {});
 
 struct TrainedFleet {
-double loss = 0;   // infinite if the run has not ended in three times its time
-Duration took{0};  // from the first step to the final model
-double period = 0;  // in seconds
+  double loss = 0;    // infinite if the run has not ended in three times its time
+  Duration took{0};   // from the first step to the final model
+  double period = 0;  // in seconds
 };
 
 // A whole run of the task, with the traffic of 25M parameters.

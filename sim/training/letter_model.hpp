@@ -16,32 +16,32 @@ namespace moshpit::sim {
 std::vector<std::uint8_t> symbols_of(std::string_view text);
 
 struct LetterTask {
-static constexpr std::size_t least_symbols = 10'000;
+  static constexpr std::size_t least_symbols = 10'000;
 
-std::span<const std::uint8_t> text;  // of which a tenth is held out
-std::uint64_t seed = 1;              // of the first weights
-std::uint64_t steps = 2000;          // of the schedule: a warm-up, then a cosine down to a tenth
-std::size_t batch = 16;
-double lr = 4e-3;
+  std::span<const std::uint8_t> text;  // of which a tenth is held out
+  std::uint64_t seed = 1;              // of the first weights
+  std::uint64_t steps = 2000;          // of the schedule: a warm-up, then a cosine down to a tenth
+  std::size_t batch = 16;
+  double lr = 4e-3;
 };
 
 class LetterModel {
-public:
-LetterModel(const LetterTask& task, Random data);
+ public:
+  LetterModel(const LetterTask& task, Random data);
 
-std::span<float> weights() { return weights_; }
-// Of Adam on a new batch, at this position of the schedule.
-void step(std::uint64_t position);
-// The cross-entropy on the held-out text.
-double validation_loss() const;
+  std::span<float> weights() { return weights_; }
+  // Of Adam on a new batch, at this position of the schedule.
+  void step(std::uint64_t position);
+  // The cross-entropy on the held-out text.
+  double validation_loss() const;
 
-private:
-LetterTask task_;
-Random data_;
-std::vector<float> weights_;
-std::vector<float> first_moments_;
-std::vector<float> second_moments_;
-double steps_ = 0;
+ private:
+  LetterTask task_;
+  Random data_;
+  std::vector<float> weights_;
+  std::vector<float> first_moments_;
+  std::vector<float> second_moments_;
+  double steps_ = 0;
 };
 
 }  // namespace moshpit::sim

@@ -33,23 +33,25 @@ StandInModel::StandInModel(StandInData& data, bool has_moments, Random random)
       random_(random),
       weights_(data.optimum.size()),
       moments_(has_moments ? weights_.size() / weights_of_a_moment : 0) {
-if (data.task) copy(letters_.emplace(*data.task, random_.fork()), Towards::weights);
+  if (data.task) copy(letters_.emplace(*data.task, random_.fork()), Towards::weights);
 }
 
 // In whole blocks of the codec, so that all fragments and most owners get some.
 void StandInModel::copy(LetterModel& letters, Towards goal) {
-const std::size_t blocks = letters.weights().size() / Rotation::block;
-for (std::size_t i = 0; i < blocks; ++i) {
-float* const own = &letters.weights()[i * Rotation::block];
-float* const spread = &weights_[weights_.size() / Rotation::block * i / blocks * Rotation::block];
-goal == Towards::letters ? std::copy_n(spread, Rotation::block, own) : std::copy_n(own, Rotation::block, spread);
-}
+  const std::size_t blocks = letters.weights().size() / Rotation::block;
+  for (std::size_t i = 0; i < blocks; ++i) {
+    float* const own = &letters.weights()[i * Rotation::block];
+    float* const spread =
+        &weights_[weights_.size() / Rotation::block * i / blocks * Rotation::block];
+    goal == Towards::letters ? std::copy_n(spread, Rotation::block, own)
+                             : std::copy_n(own, Rotation::block, spread);
+  }
 }
 
 double StandInModel::validation_loss() {
-if (!letters_) return 0;
-copy(*letters_, Towards::letters);
-return letters_->validation_loss();
+  if (!letters_) return 0;
+  copy(*letters_, Towards::letters);
+  return letters_->validation_loss();
 }
 
 TrainedModel StandInModel::trained() {
@@ -64,12 +66,12 @@ TrainedModel StandInModel::trained() {
 }
 
 void StandInModel::step() {
-if (letters_) {
-LetterModel& letters = *letters_;
-copy(letters, Towards::letters);
-letters.step(position_);
-return copy(letters, Towards::weights);
-}
+  if (letters_) {
+    LetterModel& letters = *letters_;
+    copy(letters, Towards::letters);
+    letters.step(position_);
+    return copy(letters, Towards::weights);
+  }
   const auto noise = std::span(data_.noise).subspan(random_.below(noise_windows));
   for (std::size_t i = 0; i < weights_.size(); ++i) {
     weights_[i] += stand_in_rate * (data_.optimum[i] - weights_[i] + noise[i]);

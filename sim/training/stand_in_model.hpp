@@ -20,7 +20,7 @@ struct StandInData {
   std::vector<float> optimum;
   std::vector<float> noise;      // each step takes a window of it
   std::vector<float> gradients;  // zeros: the optimizer's step computes its own
-std::optional<LetterTask> task;
+  std::optional<LetterTask> task;
 };
 
 class StandInModel {
@@ -28,21 +28,21 @@ class StandInModel {
   StandInModel(StandInData& data, bool has_moments, Random random);
 
   TrainedModel trained();
-void reach(std::uint64_t position) { position_ = position; }
-// Of the task, or 0.
-double validation_loss();
+  void reach(std::uint64_t position) { position_ = position; }
+  // Of the task, or 0.
+  double validation_loss();
 
  private:
   void step();
-enum class Towards : std::uint8_t { letters, weights };
-void copy(LetterModel& letters, Towards goal);
+  enum class Towards : std::uint8_t { letters, weights };
+  void copy(LetterModel& letters, Towards goal);
 
   StandInData& data_;
   Random random_;
   std::vector<float> weights_;
   std::vector<float> moments_;
-std::optional<LetterModel> letters_;
-std::uint64_t position_ = 0;
+  std::optional<LetterModel> letters_;
+  std::uint64_t position_ = 0;
 };
 
 }  // namespace moshpit::sim

@@ -80,7 +80,7 @@ bool OwnChange::has_work_in(Codec codec) const {
 DriftOrder OwnChange::drift_order(const PassOrder& order) const {
   if (order.copies_weights || is_discarded_) return {};
   const bool pulls =
-      taken_.size() == 1 && !taken_[0].work.empty() && !has_jumped_ && kept_means_.size() == means_;
+      taken_.size() == 1 && taken_[0].pull < 1 && !has_jumped_ && kept_means_.size() == means_;
   DriftOrder drift = drift_.order(pulls, steps_ahead_ + steps_waiting_);
   if (order.kind == PassOrder::Kind::measure) drift.advance = 0;
   return drift;

@@ -263,6 +263,7 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   replica_.add_mean(step.fragment, review.mean);
   passed_ += review.mean.elements;
   const bool is_merged = follows_rule && counts && !review.is_behind;
+  if (review.is_outside || step.order.edit != EditRole::none) change.drift() = {};
   if (is_merged && step.work)
     change.drift().observe(step.work->fresh, step.local_steps, tempo->stride);
   Packed taken;

@@ -141,8 +141,8 @@ void Admission::note_warnings(const Group* group) {
     const std::string& theirs = members_[i].optimizer_settings;
     const bool same_step = verdict.missed == 0 && verdict_.members[self_].missed == 0;
     const bool differs = same_step && !ours.empty() && !theirs.empty() && theirs != ours;
-    const bool is_bounded =
-        verdict.conduct == Conduct::beyond_limit && is_lasting(members_[i].strikes);
+    const bool is_bounded = verdict.conduct == Conduct::beyond_limit && verdict.factor < 1 &&
+                            is_lasting(members_[i].strikes);
     if (!differs && !verdict.outlier && !is_bounded) continue;
     const bool is_self = group == nullptr || i == self_;
     const std::string peer = is_self ? "This peer" : "Peer " + group->members[i].id.brief();

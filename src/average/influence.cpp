@@ -9,9 +9,15 @@
 namespace moshpit {
 namespace {
 
+// An optimizer that has a clear direction moves about so many times as far as one in noise.
+constexpr double least_influence_limit = 4;
+
 // Of the weights' norm: a local step of ordinary training. Those of a converged model can be so much
 // shorter that new data would never be learnt at their pace.
 constexpr double ordinary_step = 1e-3;
+constexpr double most_ordinary_steps = 25;
+// The weights' norm is that of one fragment. An update of twice that is as large as a whole model.
+constexpr double largest_healthy_update = 2;
 
 // Two outliers in a row begin a probation, and three periods of normal updates end it.
 constexpr std::uint32_t strikes_of_an_outlier = 8;
@@ -34,10 +40,6 @@ bool has_odd_setup(std::span<const Provenance> members, std::uint32_t own) {
          });
 }
 
-double size_of_weights(const Provenance& replica) {
-  return distance_between(replica.sketch.value_or(Sketch()), Sketch());
-}
-
 // An update also holds leads and rounding errors, and after a dropped one it has none. A stride is
 // only the optimizer's work. Its length grows with the steps, or with their root.
 double step_ratio(std::span<const Provenance> members, const Provenance& member,
@@ -54,19 +56,13 @@ double step_ratio(std::span<const Provenance> members, const Provenance& member,
   return ratios.empty() ? 0 : lower_median(ratios);
 }
 
-}  // namespace
-
 // A peer that alone has some of the data comes to rest where its change cancels those of all
 // others, so it may be as large as theirs together. A faster peer's is larger as well: while the
 // learning rate rises, the slow peers' latest updates were made with a lower one.
-Influence influence_of(std::span<const Provenance> members, std::size_t member) {
-  const bool is_odd = has_odd_setup(members, members[member].setup);
-  const bool shares =
-      !is_odd && std::ranges::count(members, members[member].setup, &Provenance::setup) > 1;
+Influence limit_of(std::span<const Provenance> members, std::size_t member) {
   // A run's last average has no tempo, and only members with strikes are still bounded in it.
   if (!members[member].tempo && !members[member].is_mean && members[member].strikes > 0)
-    return {std::max(least_influence_limit, static_cast<double>(members.size()) - 1), 1, is_odd,
-            shares};
+    return {std::max(least_influence_limit, static_cast<double>(members.size()) - 1)};
   if (!is_first_contribution(members[member])) return {};
   const Tempo& own = *members[member].tempo;
   std::vector<double> batches;
@@ -76,26 +72,34 @@ Influence influence_of(std::span<const Provenance> members, std::size_t member) 
     batches.push_back(one.tempo->batch);
     if (one.tempo->stride.steps > 0) steps.push_back(one.tempo->stride.steps);
   }
-  if (own.batch <= 0) return {least_influence_limit, 1, false, shares};
+  if (own.batch <= 0) return {least_influence_limit};
   const double usual_batch = lower_median(batches);
   const auto believed = [&](double batch) {
     return batches.size() > 2 && batch > miscounted_batch_ratio * usual_batch ? usual_batch : batch;
   };
   double others = -1;
   for (const double batch : batches) others += believed(batch) / believed(own.batch);
-  const double ordinary = ordinary_step * size_of_weights(members[member]) *
-                          members[member].gauges[update_gauge].now.scale;
   const double speed = steps.empty() ? 1 : std::max(1.0, own.stride.steps / lower_median(steps));
   return {std::max(least_influence_limit, others) * std::sqrt(speed),
-          believed(own.batch) / own.batch,
-          is_odd,
-          shares,
-          is_odd ? step_ratio(members, members[member], own.stride) : 0,
-          shares ? ordinary : 0};
+          believed(own.batch) / own.batch};
 }
 
-bool data_may_explain(const Magnitude& update, const Provenance& replica) {
-  return update.norm < update.scale * size_of_weights(replica);
+}  // namespace
+
+Influence influence_of(std::span<const Provenance> members, std::size_t member) {
+  Influence influence = limit_of(members, member);
+  if (influence.limit == 0) return influence;
+  const Provenance& own = members[member];
+  influence.has_odd_setup = has_odd_setup(members, own.setup);
+  if (influence.has_odd_setup) {
+    if (own.tempo) influence.odd_step_ratio = step_ratio(members, own, own.tempo->stride);
+  } else if (std::ranges::count(members, own.setup, &Provenance::setup) > 1) {
+    const double weights = distance_between(own.sketch.value_or(Sketch()), Sketch());
+    const double steps = own.gauges[update_gauge].now.scale;
+    influence.harmless_norm = weights * ordinary_step * std::min(steps, most_ordinary_steps);
+    influence.explicable_norm = weights * std::min(steps, largest_healthy_update);
+  }
+  return influence;
 }
 
 // Updates beyond the limit alone never begin a probation: other data can cause them for long.

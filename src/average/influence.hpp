@@ -10,25 +10,18 @@
 
 namespace moshpit {
 
-// An optimizer that has a clear direction moves about so many times as far as one in noise.
-inline constexpr double least_influence_limit = 4;
-
 struct Influence {
   // The most times the group's usual update that this member's may be, at full weight.
   double limit = 0;
   double batch_share = 1;      // of its batch size that is believed
   bool has_odd_setup = false;  // most members have the same optimizer settings, and it has others
-  bool shares_setup = false;   // with another member, and it is not odd
   double odd_step_ratio = 0;   // with an odd setup: its local steps over the others'
-  double harmless_norm = 0;    // with a shared one: an update that is never unusual
+  double harmless_norm = 0;    // with another member's setup: an update that is never unusual
+  double explicable_norm = 0;  // likewise: the largest update that other data may explain
 };
 
 // Nothing is bounded, with a limit of 0, outside auto mode.
 Influence influence_of(std::span<const Provenance> members, std::size_t member);
-
-// New data can make an update any number of times as large as those of a converged model. But no
-// healthy local step is longer than the weights themselves, here one fragment of `replica`.
-bool data_may_explain(const Magnitude& update, const Provenance& replica);
 
 // Provenance::strikes rises with each update beyond the limit, and falls with each other one.
 

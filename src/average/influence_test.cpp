@@ -75,6 +75,17 @@ TEST(Influence, AnOutlierThatDataMayExplainOnlyCountsLess) {
   EXPECT_EQ(factor_among_weights(member, 1e5), 0);
 }
 
+TEST(Influence, OutliersDoNotVouchForEachOther) {
+  std::vector members(3, auto_member(1000));
+  for (Provenance& one : members) {
+    one.sketch = Sketch{2000};
+    one.gauges[update_gauge].usual = {1};
+  }
+  EXPECT_EQ(verdict_on(members, {Averaged::change, 20}).members[1].factor, 0);
+  members[0].gauges[update_gauge].now = {1};
+  EXPECT_LT(verdict_on(members, {Averaged::change, 20}).members[1].factor, 0.1);
+}
+
 TEST(Influence, LongStepsWithOtherSettingsCountLessEvenInASmallUpdate) {
   Provenance member = auto_member(1);
   member.setup = 3;

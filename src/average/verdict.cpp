@@ -104,6 +104,11 @@ void find_outliers(std::span<const Provenance> members, double factor, GroupVerd
   }
 }
 
+double share_of_update(double ratio, const Influence& influence) {
+  const double of_steps = similar_steps / std::max(similar_steps, influence.odd_step_ratio);
+  return std::min(influence.limit / std::max(influence.limit, ratio), of_steps * of_steps);
+}
+
 // The run's last average has no tempo, and the peer's steps before it were not judged.
 double tolerated_ratio(const Provenance& member, const Influence& influence) {
   if (!is_on_probation(member.strikes)) return influence.has_odd_setup ? influence.limit : HUGE_VAL;
@@ -113,27 +118,28 @@ double tolerated_ratio(const Provenance& member, const Influence& influence) {
 // Other data may explain an update beyond the limit, or even an outlier, so it only counts less.
 // Other optimizer settings explain it better, and it is left out.
 void bound_influence(std::span<const Provenance> members, double factor, GroupVerdict& verdict) {
+  bool has_sound_update = false;  // without one, less weight bounds nothing
+  for (std::size_t i = 0; i < members.size(); ++i)
+    has_sound_update |= !verdict.members[i].outlier && members[i].gauges[update_gauge].now.norm > 0;
   for (std::size_t i = 0; i < members.size(); ++i) {
     MemberVerdict& one = verdict.members[i];
     const Influence influence = influence_of(members, i);
     if (influence.limit == 0) continue;
-    one.batch_share = influence.batch_share;
-    double usual = references_for(members, i, update_gauge, verdict.step_work).of_group;
+    const double norm = members[i].gauges[update_gauge].now.norm;
+    auto [usual, of_run] = references_for(members, i, update_gauge, verdict.step_work);
+    const bool is_excused = one.outlier && one.outlier->gauge == update_gauge && usual > 0 &&
+                            has_sound_update && norm < influence.explicable_norm;
+    if (is_excused) one.outlier = excess_of(members, i, estimates_gauge, verdict.step_work, factor);
+    if (is_excused && of_run > 0) usual = std::min(usual, factor * of_run);  // most may be outliers
     if (usual > 0) usual = std::max(usual, influence.harmless_norm);
+    one.batch_share = influence.batch_share;
     one.norm_limit = influence.limit * usual;
-    one.update_ratio = usual > 0 ? members[i].gauges[update_gauge].now.norm / usual : 0;
-    one.update_ratio = std::max(one.update_ratio, influence.odd_step_ratio);
-    const bool is_too_large = one.update_ratio > tolerated_ratio(members[i], influence);
-    if (one.outlier && one.outlier->gauge == update_gauge && usual > 0 && influence.shares_setup &&
-        data_may_explain(members[i].gauges[update_gauge].now, members[i]))
-      one.outlier = excess_of(members, i, estimates_gauge, verdict.step_work, factor);
-    if (!one.outlier && is_too_large) one.outlier = Excess{update_gauge, one.update_ratio};
-    if (one.update_ratio > influence.limit) one.update_share = influence.limit / one.update_ratio;
-    if (influence.odd_step_ratio > similar_steps)
-      one.update_share =
-          std::min(one.update_share, std::pow(similar_steps / influence.odd_step_ratio, 2));
-    if (one.update_ratio > 0)
-      one.conduct = one.update_share < 1 ? Conduct::beyond_limit : Conduct::normal;
+    one.update_ratio = std::max(usual > 0 ? norm / usual : 0, influence.odd_step_ratio);
+    one.update_share = share_of_update(one.update_ratio, influence);
+    if (!one.outlier && one.update_ratio > tolerated_ratio(members[i], influence))
+      one.outlier = Excess{update_gauge, one.update_ratio};
+    if (one.update_ratio > 0) one.conduct = Conduct::normal;
+    if (is_excused || one.update_ratio > influence.limit) one.conduct = Conduct::beyond_limit;
     if (one.outlier && one.outlier->gauge == update_gauge) one.conduct = Conduct::outlier;
   }
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "average/influence.hpp"
 #include "base/norms.hpp"
 
 namespace moshpit {
@@ -23,6 +22,13 @@ bool Sponsorship::collect(const ReplicaLayout::Piece& piece, std::vector<Encoded
          (piece.fragment && layout_.collect(piece, std::move(changes), changes_[*piece.fragment]));
 }
 
+bool Sponsorship::is_outlier(const Magnitude& update, const Gauge& own) const {
+  const double usual =
+      std::max(allowed_by(own.usual, update.scale), allowed_by(own.now, update.scale));
+  const double limit = layout_.plan().outlier_factor * usual;
+  return limit > 0 && update.norm > limit;
+}
+
 WorkVerdict Sponsorship::submit(const ReplicaQuestion& question, const Provenance& latest,
                                 std::uint64_t step, Time now) {
   const Visit before = std::exchange(visits_[question.index], {step, now});
@@ -33,15 +39,7 @@ WorkVerdict Sponsorship::submit(const ReplicaQuestion& question, const Provenanc
   if (work.change.empty() || std::ranges::any_of(work.change.chunks, is_missing)) {
     return WorkVerdict::counts;  // it had no work
   }
-  const Gauge& own = latest.gauges[update_gauge];
-  const Magnitude& update = question.update;
-  const double usual =
-      std::max(allowed_by(own.usual, update.scale), allowed_by(own.now, update.scale));
-  if (const double limit = layout_.plan().outlier_factor * usual;
-      limit > 0 && update.norm > limit) {
-    if (!data_may_explain(update, latest)) return WorkVerdict::outlier;
-    work.samples *= std::min(1.0, least_influence_limit * usual / update.norm);
-  }
+  if (is_outlier(question.update, latest.gauges[update_gauge])) return WorkVerdict::outlier;
   if (step > before.step + oldest_work * visits_.size()) return WorkVerdict::too_old;
   if (work_.size() == visits_.size()) work_.erase(work_.begin());  // this member makes no steps
   work_.push_back(std::move(work));

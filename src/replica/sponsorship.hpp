@@ -27,6 +27,8 @@ class Sponsorship {
     Time time;
   };
 
+  bool is_outlier(const Magnitude& update, const Gauge& own) const;
+
   const ReplicaLayout& layout_;
   std::vector<Packed> changes_;  // by fragment, until they are submitted
   std::vector<Visit> visits_;    // the latest of each fragment
