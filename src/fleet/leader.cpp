@@ -326,8 +326,9 @@ std::size_t Leader::send_away(const Ruling& ruling, std::span<Enrolment*> member
     letters_.push_back({{one.contact.id}, Signal{Signal::Kind::refuses, open_->step}});
     refused.push_back(&one);
   }
-  std::ranges::stable_partition(
-      attendees, [&](const Enrolment* one) { return std::ranges::count(refused, one) == 0; });
+  std::stable_partition(attendees.begin(), attendees.end(), [&](const Enrolment* one) {
+    return std::ranges::count(refused, one) == 0;
+  });
   return attendees.size() - refused.size();
 }
 
