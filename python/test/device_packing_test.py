@@ -105,7 +105,7 @@ class Packing(OptimizerRuns):
                 moves.append((drift._slab.own.sum().item() - before) / len(drift._slab.values))
 
         with mock.patch.object(device_drift.DeviceDrift, "advance_to", measured):
-            train_together(pairs, iterate, 100, mode="auto", overlap=4)
+            train_together(pairs, iterate, 130, mode="auto", overlap=4)
         self.assertLess(sum(moves), -0.02 * len(moves))
 
     def test_under_accelerate(self):

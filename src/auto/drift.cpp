@@ -46,22 +46,23 @@ void renew_drift(double renewal, std::span<const float> latest, std::span<float>
 }
 
 void Drift::observe(const ChangeSketch& change, std::uint64_t steps, const Stride& group) {
-  if (steps == 0 || group.steps <= 0) return;
-  const auto own_steps = static_cast<float>(steps);
-  steps_of_turn_ = usual_steps_.add(own_steps);
+  if (group.steps <= 0) return;
+  if (steps > 0) steps_of_turn_ = usual_steps_.add(static_cast<double>(steps));
   for (std::size_t i = 0; i < change.size(); ++i) {
-    const float of_group = group.change[i] * own_steps / group.steps;
-    window_.apart[i] += change[i] - of_group;
-    window_.of_group[i] += of_group;
+    window_.own[i] += change[i];
+    window_.of_group[i] += group.change[i];
   }
-  window_.steps += own_steps;
+  window_.steps += static_cast<float>(steps);
+  window_.steps_of_group += group.steps;
   if (window_.steps >= steps_of_a_window) end_window();
 }
 
 void Drift::end_window() {
-  auto [apart, of_group, steps] = std::exchange(window_, {});
-  for (float& value : apart) value /= steps;
-  const double small = small_difference / steps;
+  const auto [own, of_group, steps, steps_of_group] = std::exchange(window_, {});
+  ChangeSketch apart{};
+  for (std::size_t i = 0; i < apart.size(); ++i)
+    apart[i] = own[i] / steps - of_group[i] / steps_of_group;
+  const double small = small_difference / steps_of_group;
   const double squares = std::max(
       {dot(apart, apart), dot(earlier_, earlier_), small * small * dot(of_group, of_group)});
   const double persistence =

@@ -37,7 +37,7 @@ void renew_drift(double renewal, std::span<const float> latest, std::span<float>
 // Decides whether one fragment drifts, and by how much the model is to be ahead.
 class Drift {
  public:
-  // A mean has taken this change of so many local steps.
+  // After each mean, with the change of so many local steps, which may be none.
   void observe(const ChangeSketch& change, std::uint64_t steps, const Stride& group);
   void local_step_ended() { ++steps_; }
 
@@ -51,14 +51,15 @@ class Drift {
   void end_window();
   double advance_after(std::uint64_t steps) const;
 
-  // How the peer's steps have differed from as many of the group's.
+  // Sums over some turns.
   struct Window {
-    ChangeSketch apart{};
+    ChangeSketch own{};
     ChangeSketch of_group{};
     float steps = 0;
+    float steps_of_group = 0;
   };
   Window window_;
-  ChangeSketch previous_{};  // of a step in the window before
+  ChangeSketch previous_{};  // how a step differed from the group's in the window before
   ChangeSketch earlier_{};   // a running mean of those before that
   TurnMean persistence_;
   TurnMean usual_steps_;

@@ -36,6 +36,15 @@ TEST(Drift, IsCorrectedOnlyWhileItIsMeasured) {
   }
 }
 
+TEST(Drift, IsMeasuredBetweenPeersThatTakeTurns) {
+  Drift drift;
+  for (int turn = 0; turn < 10; ++turn) {
+    drift.observe({8}, 8, {.change = {4}, .steps = 4});
+    drift.observe({}, 0, {.change = {-4}, .steps = 4});
+  }
+  EXPECT_TRUE(drift.order(true, 0).is_kept);
+}
+
 TEST(Drift, StopsAdvancingWithoutAverages) {
   Drift drift;
   corrected_share(drift, 1, 20);

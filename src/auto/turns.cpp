@@ -264,8 +264,9 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   passed_ += review.mean.elements;
   const bool is_merged = follows_rule && counts && !review.is_behind;
   if (review.is_outside || step.order.edit != EditRole::none) change.drift() = {};
-  if (is_merged && step.work)
-    change.drift().observe(step.work->fresh, step.local_steps, tempo->stride);
+  if (follows_rule)
+    change.drift().observe(step.work ? step.work->fresh : ChangeSketch(), step.local_steps,
+                           tempo->stride);
   Packed taken;
   if (step.work && had_weight)
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);
