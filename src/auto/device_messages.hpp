@@ -20,8 +20,9 @@ bool suits_device(const PassOrder& order);
 bool suits_device(const Pass& pass);
 
 // For DevicePacker::pass. First come doubles: the order's kind, the numbers of means and of taken
-// works, mean_pull, beyond, beyond_per_share and the DriftOrder. Then the flips of each chunk that is to be packed,
-// and the arrays of a RowsToUnpack for each mean, each taken work, and the work under way.
+// works, mean_pull, beyond, beyond_per_share and the DriftOrder. Then the flips of each chunk that
+// is to be packed, and the arrays of a RowsToUnpack for each mean, each taken work, and the work
+// under way.
 std::string pass_message(const Pass& pass);
 
 // The answer has no lengths: the sum of squares, the SumsByTurn of the rest and of the change, and

@@ -12,8 +12,8 @@ namespace {
 // An optimizer that has a clear direction moves about so many times as far as one in noise.
 constexpr double least_influence_limit = 4;
 
-// Of the weights' norm: a local step of ordinary training. Those of a converged model can be so much
-// shorter that new data would never be learnt at their pace.
+// Of the weights' norm: a local step of ordinary training. Those of a converged model can be so
+// much shorter that new data would never be learnt at their pace.
 constexpr double ordinary_step = 1e-3;
 constexpr double most_ordinary_steps = 25;
 // The weights' norm is that of one fragment. An update of twice that is as large as a whole model.

@@ -326,6 +326,7 @@ std::size_t Leader::send_away(const Ruling& ruling, std::span<Enrolment*> member
     letters_.push_back({{one.contact.id}, Signal{Signal::Kind::refuses, open_->step}});
     refused.push_back(&one);
   }
+  // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): it keeps their order
   std::stable_partition(attendees.begin(), attendees.end(), [&](const Enrolment* one) {
     return std::ranges::count(refused, one) == 0;
   });
