@@ -164,10 +164,6 @@ class Averager {
   // While a step is under way, and the line of this peer is known: how many bytes a second it
   // carries, which others wait for. Otherwise 0.
   double line_in_use() const { return under_way_ ? all_reduce_.measured_bandwidth() : 0; }
-  // Downloads share the members' links, so the coming rounds wait longer for them.
-  void note_downloads(std::size_t peers) {
-    if (peers > 0) all_reduce_.expect_queue();
-  }
   // What others sent before this peer was ready for it, and is still kept.
   std::size_t early_frames() const { return all_reduce_.early_frames(); }
   std::size_t rounds_kept() const { return all_reduce_.rounds_kept(); }

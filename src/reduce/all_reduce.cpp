@@ -98,7 +98,8 @@ bool learn_beside_relays(Network& network, TaskGroup& tasks, MeasuredBandwidth& 
 class AllReduce::Running {
  public:
   Running(AllReduce& all_reduce, Round& round) : all_reduce_(all_reduce), id_(round.id()) {
-    all_reduce_.running_[id_] = &round;
+    MOSHPIT_ASSERT(all_reduce_.running_ == nullptr);
+    all_reduce_.running_ = &round;
   }
   Running(const Running&) = delete;
   Running& operator=(const Running&) = delete;
@@ -106,7 +107,7 @@ class AllReduce::Running {
     auto& finished = all_reduce_.finished_;
     finished.push_back(id_);
     if (finished.size() > remembered_rounds) finished.pop_front();
-    all_reduce_.running_.erase(id_);
+    all_reduce_.running_ = nullptr;
   }
 
  private:
@@ -145,7 +146,7 @@ RoundLimits AllReduce::limits(const Group& group, std::size_t elements) const {
     const Duration round_trip = network_.round_trip(member.id).value_or(Duration{0});
     measured.round_trip = std::max(measured.round_trip, round_trip);
   }
-  if (overlaps_) measured.busy = busy_times_.longest();
+  measured.has_full_queues = overlaps_;
   return round_limits(measured);
 }
 
@@ -185,7 +186,6 @@ Task<RoundReport> AllReduce::reduce(Group group, WeightedVector& vector, RoundLi
   co_await round->assign(vector);
   if (!before.empty()) keep_spare(std::move(before), vector.values);
   RoundReport report = round->report();
-  busy_times_.learn(report, limits);
   most_buffered_ = round->reducer().counters().most_buffered;
   const std::uint64_t moved = std::max(report.bytes_sent, report.bytes_received);
   const RoundTraffic& traffic = round->traffic();
@@ -257,11 +257,6 @@ Task<> AllReduce::let_go(RoundId id, Time deadline) {
   if (id == latest_finished_) spare_ = {};
 }
 
-Round* AllReduce::running_round(const RoundId& id) const {
-  const auto found = running_.find(id);
-  return found == running_.end() ? nullptr : found->second;
-}
-
 Round* AllReduce::finished_round(const RoundId& id) const {
   const auto found =
       std::ranges::find_if(finished_rounds_, [&](const auto& round) { return round->id() == id; });
@@ -281,12 +276,9 @@ void AllReduce::replay_early(Round& round) {
 // A frame that is no chunk at all is shown to a running round, which names its sender.
 void AllReduce::hear(const PeerId& from, Bytes message) {
   const auto round = round_of(message);
-  if (!round && !running_.empty()) return running_.begin()->second->hear(from, std::move(message));
+  if (running_ && (!round || *round == running_->id()))
+    return running_->hear(from, std::move(message));
   if (!round) return;
-  if (Round* running = running_round(*round)) {
-    if (overlaps_ && decode_chunk(message)) chunk_came(from);
-    return running->hear(from, std::move(message));
-  }
   if (Round* finished = finished_round(*round)) {
     finished->hear(from, std::move(message));
     return let_go_of_confirmed();
@@ -295,11 +287,6 @@ void AllReduce::hear(const PeerId& from, Bytes message) {
   if (is_over) return decline(from, message);
   early_.keep(from, *round, std::move(message), network_.loop().now());
   early_came_.set();
-}
-
-// What the sender says of the next round may be queued behind its chunks of this one.
-void AllReduce::chunk_came(const PeerId& from) {
-  for (const auto& [id, round] : running_) round->still_sending(from);
 }
 
 // Who takes stock of a round that this peer has let go of is not to wait for its answer.
@@ -324,7 +311,7 @@ Task<> AllReduce::forget_early() {
 }
 
 void AllReduce::declined(const RoundId& round, const PeerId& member) {
-  if (Round* running = running_round(round)) return running->declined(member);
+  if (running_ && running_->id() == round) return running_->declined(member);
   early_declined_.emplace_back(round, member);
   if (early_declined_.size() > group_size_limit) early_declined_.pop_front();
 }
@@ -338,7 +325,7 @@ Task<Bytes> AllReduce::answer(Contact, Bytes) {
 // A link that was given up is dialled again: the other side did not know of this round yet.
 void AllReduce::disconnected(const PeerId& peer, LinkEnd end) {
   if (end == LinkEnd::given_up) return;
-  for (const auto& [id, round] : running_) round->disconnected(peer, end);
+  if (running_) running_->disconnected(peer, end);
   for (const auto& round : finished_rounds_) round->disconnected(peer, end);
 }
 

@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <deque>
-#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -45,18 +44,17 @@ class AllReduce final : public Service {
   // chunks, and are confirmed. Requires: every member does the same.
   void use_window(std::size_t chunks) { window_ = chunks; }
 
-  // Members may then be in one round while they begin the next.
+  // Members may then send the values of later steps during a round.
   void expect_overlap() { overlaps_ = true; }
   // A round that was made elsewhere has shown what the links carry.
   void learn_from(const RoundReport& round);
-  void expect_queue() { busy_times_.expect_queue(); }
 
   // The limits for a group and a vector of this size: from measured round trips and rates.
   RoundLimits limits(const Group& group, std::size_t elements) const;
 
   // Runs the round and assigns the result to the averaged chunks of `vector`; the others keep their
-  // values and weights. Always returns within limits.round. `vector` must outlive the task. A
-  // round may begin while the previous one is still running.
+  // values and weights. Always returns within limits.round. `vector` must outlive the task. One
+  // round runs at a time.
   Task<RoundReport> reduce(Group group, WeightedVector& vector, RoundLimits limits);
 
   // The member told that it takes no part in the round: nothing will come from it.
@@ -93,9 +91,7 @@ class AllReduce final : public Service {
   bool has_surplus() const;
   void let_go_of_surplus();
   void let_go_of_confirmed();
-  Round* running_round(const RoundId& id) const;
   Round* finished_round(const RoundId& id) const;
-  void chunk_came(const PeerId& from);
   void decline(const PeerId& to, ByteView message);
 
   Network& network_;
@@ -103,14 +99,13 @@ class AllReduce final : public Service {
   Codec codec_;
   bool overlaps_ = false;
   Goodput goodput_;
-  BusyTimes busy_times_;
   MeasuredBandwidth bandwidth_;
   SmallRoundRate small_rounds_;
   EarlyFrames early_;
   Event early_came_;
   std::deque<std::pair<RoundId, PeerId>> early_declined_;  // the latest, of rounds to come
   std::deque<RoundId> finished_;
-  std::map<RoundId, Round*> running_;
+  Round* running_ = nullptr;
   // Until they answer no more: others may need what they hold.
   std::deque<std::unique_ptr<Round>> finished_rounds_;
   RoundId latest_finished_;

@@ -25,6 +25,7 @@ constexpr double most_claimed = 16;
 // For whoever has work in its loop to look at its links.
 constexpr Duration shortest_turn = std::chrono::milliseconds(8);
 
+// In a full queue, a connection can lose its packets for long, and TCP then waits as long again.
 // A link that stays silent for longer is closed anyway (net/pulse.hpp).
 constexpr Duration longest_backoff = std::chrono::seconds(3);
 
@@ -61,8 +62,8 @@ RoundLimits round_limits(const RoundMeasurements& measured) {
   // A packet lost twice comes again after 3 R + 600 ms, or sooner where the first loss was probed
   // for (RFC 8985). Two patiences are 4 R + 500 ms. A machine that trains on all its cores seldom
   // lets a loop thread wait for as long; whoever does is left out of one round.
-  limits.silence =
-      2 * measured.patience + std::max(4 * lap, std::min(2 * measured.busy, longest_backoff));
+  limits.silence = 2 * measured.patience +
+                   std::max(4 * lap, measured.has_full_queues ? longest_backoff : Duration{0});
   limits.closing = 2 * limits.silence + transfer;
   const auto ballots = static_cast<Duration::rep>(std::clamp<std::size_t>(others_count, 1, 2));
   limits.round = 4 * transfer + (1 + ballots) * limits.closing;
@@ -74,12 +75,6 @@ std::size_t send_window(std::size_t members, double chunk_bytes) {
   const auto contributors = static_cast<double>(std::max<std::size_t>(members, 2) - 1);
   const double chunks = author_buffer_bytes / (contributors * std::max(chunk_bytes, 1.0));
   return std::max(smallest_send_window, static_cast<std::size_t>(chunks));
-}
-
-// The wait for a lost member says nothing about the links.
-void BusyTimes::learn(const RoundReport& round, const RoundLimits& limits) {
-  const Duration waited = round.lost.empty() ? Duration{0} : limits.silence;
-  times_[++rounds_ % times_.size()] = std::max(Duration{0}, round.reducing - waited);
 }
 
 void Goodput::learn(std::uint64_t bytes, Duration duration) {

@@ -2,8 +2,6 @@
 // (docs/internals/take-over.md, "Time").
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -38,7 +36,7 @@ struct RoundMeasurements {
   double bulk_weight = 1;    // bytes that one of the vector stands for (Transport)
   Duration round_trip{0};    // the longest to any member that was measured
   double compression = 1;    // how many times smaller the codec makes a chunk
-  Duration busy{0};          // BusyTimes::longest()
+  bool has_full_queues = false;
 };
 
 // turn     = 8 ms + round_trip / 2: the time in which a call reaches the others
@@ -47,7 +45,7 @@ struct RoundMeasurements {
 //            (1 + (n-2) w) * 4 elements / goodput if that is longer, w: the largest share
 // lap      = (n-1) encoded chunks * pace: a member that serves its links in turn is back at one
 // silence  = 2 patience + 4 laps: one lost packet, or two in a row where the system probes for the
-//            first, or where a round trip takes 100 ms; 2 busy for the laps if that is longer
+//            first, or where a round trip takes 100 ms; at least 3 s for the laps with full queues
 // closing  = 2 silence + transfer
 // round    = 4 transfer + (1 + f) closing, f = min(2, n - 1): links four times slower than
 //            measured, and f ballots
@@ -57,25 +55,6 @@ RoundLimits round_limits(const RoundMeasurements& measured);
 // How many contributions a member may send to one author ahead of that author's results
 // (docs/internals/data-path.md). Every member computes the same number.
 std::size_t send_window(std::size_t members, double chunk_bytes);
-
-// For how long recent rounds have kept the links busy. In a full queue, one connection can lose
-// its packets for that long, and TCP's backoff then waits as long again.
-class BusyTimes {
- public:
-  Duration longest() const { return std::ranges::max(times_); }
-  // Other traffic is filling the queues.
-  void expect_queue() {
-    times_[rounds_ % times_.size()] = std::max(times_[rounds_ % times_.size()], unknown);
-  }
-  void learn(const RoundReport& round, const RoundLimits& limits);
-
- private:
-  // The first rounds fill queues of which nothing is known yet.
-  static constexpr Duration unknown = std::chrono::seconds(1);
-
-  std::array<Duration, 8> times_{unknown};
-  std::size_t rounds_ = 0;
-};
 
 // Learns the goodput from the rounds that were run.
 class Goodput {

@@ -57,23 +57,11 @@ TEST(Goodput, LearnsFromRoundsThatMovedSomething) {
   EXPECT_GE(goodput.bytes_per_second(), 64e3);
 }
 
-TEST(BusyTimes, AMemberMayBeSilentForTwiceAsLongAsRoundsFillTheLinks) {
-  using namespace std::chrono_literals;
-  BusyTimes times;
-  RoundMeasurements measured{.elements = 1000, .patience = 250ms, .goodput = 1e9};
-  const auto silence_after = [&](int rounds, Duration reducing, bool has_lost_one) {
-    RoundReport round;
-    round.reducing = reducing;
-    round.lost.resize(has_lost_one ? 1 : 0);
-    for (int i = 0; i < rounds; ++i) times.learn(round, round_limits(measured));
-    measured.busy = times.longest();
-    return round_limits(measured).silence;
-  };
-  EXPECT_EQ(silence_after(1, 50ms, false), 2500ms);
-  EXPECT_EQ(silence_after(8, 50ms, false), 600ms);
-  EXPECT_EQ(silence_after(1, 650ms, true), 600ms);
-  EXPECT_EQ(silence_after(1, 800ms, false), 2100ms);
-  EXPECT_EQ(silence_after(1, 60s, false), 3500ms);
+TEST(RoundLimitsWithFullQueues, AMemberMayBeSilentForAsLongAsItsLinkLasts) {
+  RoundMeasurements measured{.elements = 1000, .goodput = 1e7};
+  EXPECT_LT(round_limits(measured).silence, std::chrono::milliseconds(10));
+  measured.has_full_queues = true;
+  EXPECT_EQ(round_limits(measured).silence, std::chrono::seconds(3));
 }
 
 }  // namespace

@@ -265,10 +265,6 @@ void Round::hear(const PeerId& from, Bytes frame) {
   changed();
 }
 
-void Round::still_sending(const PeerId& from) {
-  if (const auto member = index_of(from)) reducer_.still_coming(*member, network_.loop().now());
-}
-
 void Round::disconnected(const PeerId& peer, LinkEnd end) {
   const auto member = index_of(peer);
   if (!member || *member == group_.self) return;

@@ -40,8 +40,7 @@ class Round {
   std::size_t bytes() const { return 1 + reducer_.elements() * sizeof(float); }
 
   void hear(const PeerId& from, Bytes frame);
-  // A chunk has come, of this round or another, so its sender is not silent.
-  void still_sending(const PeerId& from);
+
   void disconnected(const PeerId& peer, LinkEnd end);
   void declined(const PeerId& peer);
 

@@ -115,7 +115,6 @@ Task<StepOutcome> AttendanceDriver::average(StepRequest request) {
 
 std::vector<StepAnchor> AttendanceDriver::step_begins(const StepRequest& request,
                                                       Admission& admission) {
-  averager_.note_downloads(server_.visitors());
   const Provenance& own = request.submission->provenance;
   std::vector<StepAnchor> anchors;
   AnchorNews news;

@@ -36,7 +36,6 @@ class ReplicaServer final : public Service {
   // The longest period that a peer has asked for, which is catching up over a site's slow link.
   Duration period_asked_for() const;
   // Whether a linked peer has taken pieces here, and has not been in this peer's group since.
-  std::size_t visitors() const { return visitors_.size(); }
   bool has_visitors() const { return !visitors_.empty(); }
   // The peers that are catching up from this one now.
   std::uint32_t fetching() const;

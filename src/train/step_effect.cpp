@@ -60,11 +60,4 @@ bool met_nobody(const StepReport& report) {
       report.rounds, [](const RoundReport& round) { return round.outcome == RoundOutcome::alone; });
 }
 
-bool nobody_worked(const StepReport& report) {
-  return std::ranges::all_of(report.rounds, [](const RoundReport& round) {
-    return round.outcome == RoundOutcome::failed && round.view.any() &&
-           round.view.count() == round.members.size();
-  });
-}
-
 }  // namespace moshpit

@@ -28,7 +28,5 @@ void assign_mean(const StepOutcome& outcome, std::size_t begin, std::span<float>
 
 // In no round was anybody else.
 bool met_nobody(const StepReport& report);
-// All were there to the end of every round, and had nothing to give.
-bool nobody_worked(const StepReport& report);
 
 }  // namespace moshpit
