@@ -43,29 +43,29 @@ std::size_t Proximity::largest_probe(double model_bytes, double limit) {
 
 void Proximity::see(std::span<const PeerId> linked, Time now) {
   seen_at_ = now;
-  for (const PeerId& peer : linked) peers_[peer].linked_at = now;
-  std::erase_if(peers_,
-                [&](const auto& one) { return now - one.second.linked_at > remembered_for; });
+  for (const PeerId& peer : linked) {
+    const auto [one, is_new] = peers_.try_emplace(peer);
+    one->second.linked_at = now;
+    if (is_new) queue_.emplace(one->second.due, peer);
+  }
+  std::erase_if(peers_, [&](const auto& one) {
+    return now - one.second.linked_at > remembered_for &&
+           queue_.erase({one.second.due, one.first}) > 0;
+  });
 }
 
 std::optional<Proximity::Probe> Proximity::next(Time now) {
-  std::optional<Probe> probe;
-  for (const auto& [peer, one] : peers_) {
-    if (!is_linked(one) || one.due > now || one.is_asked) continue;
-    if (one.stage > 0 && asks_for_bytes_) continue;
-    now = one.due;
-    probe = {peer, one.stage};
+  for (auto due = queue_.begin(); due != queue_.end() && due->first <= now; ++due) {
+    const Distance& one = peers_.at(due->second);
+    if (!is_linked(one) || (one.stage > 0 && std::exchange(asks_for_bytes_, true))) continue;
+    return Probe{queue_.extract(due).value().second, one.stage};
   }
-  if (probe) peers_[probe->peer].is_asked = true;
-  if (probe && probe->stage > 0) asks_for_bytes_ = true;
-  return probe;
+  return std::nullopt;
 }
 
 Proximity::Distance& Proximity::end(const Probe& probe) {
   if (probe.stage > 0) asks_for_bytes_ = false;
-  Distance& one = peers_[probe.peer];
-  one.is_asked = false;
-  return one;
+  return peers_.at(probe.peer);
 }
 
 void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, Time now) {
@@ -73,15 +73,17 @@ void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, 
   one.name = name;
   if (took <= quick_answer && probe_sizes.at(one.stage) < largest_probe_) {
     one = {.stage = one.stage + 1, .name = name, .due = one.due, .linked_at = one.linked_at};
-    return;
+  } else {
+    one.least = std::min(one.least, took);
+    one.due = now + pause_after(++one.tries);
   }
-  one.least = std::min(one.least, took);
-  one.due = now + pause_after(++one.tries);
+  queue_.emplace(one.due, probe.peer);
 }
 
 void Proximity::failed(const Probe& probe, Time now) {
   Distance& one = end(probe);
   one.due = now + pause_after(least_tries + one.failures++);
+  queue_.emplace(one.due, probe.peer);
 }
 
 // The distance of a peer that has not come to the largest probe is only a lower bound.

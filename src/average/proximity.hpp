@@ -10,7 +10,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "base/provenance.hpp"
@@ -65,7 +67,6 @@ class Proximity {
     std::uint32_t name = 0;
     Time due{};
     Time linked_at{};
-    bool is_asked = false;
   };
 
   bool is_linked(const Distance& one) const { return one.linked_at == seen_at_; }
@@ -76,6 +77,7 @@ class Proximity {
   std::uint32_t name_;
   std::size_t largest_probe_;
   std::map<PeerId, Distance> peers_;
+  std::set<std::pair<Time, PeerId>> queue_;  // those without a probe under way, by their due time
   Time seen_at_{};
   bool asks_for_bytes_ = false;
 };
