@@ -89,6 +89,7 @@ Task<StepOutcome> StepRunner::average_once(StepRequest request) {
     co_return elsewhere;
   }
   progress_.hand_over();
+  const StepOrder::Entry entry = averager_.enter(request.step);
   Task<StepOutcome> step = request.submission ? average_reviewed(std::move(request))
                                               : averager_.step(std::move(request));
   progress_.turn_to(Activity::averaging, [this] { return averager_.explain(); });
@@ -104,7 +105,6 @@ Task<StepOutcome> StepRunner::average_once(StepRequest request) {
 }
 
 Task<StepOutcome> StepRunner::average_reviewed(StepRequest request) {
-  const StepOrder::Entry entry = averager_.enter(request.step);
   Admission admission(request, plan_.outlier_factor);
   const std::uint32_t fragment = request.fragment;
   std::vector<StepAnchor> anchors;

@@ -40,7 +40,6 @@ class Round {
   std::size_t bytes() const { return 1 + reducer_.elements() * sizeof(float); }
 
   void hear(const PeerId& from, Bytes frame);
-
   void disconnected(const PeerId& peer, LinkEnd end);
   void declined(const PeerId& peer);
 
