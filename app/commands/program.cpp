@@ -7,13 +7,13 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <string_view>
-#include <sys/resource.h>
 #include <unistd.h>
 #include <utility>
 
 #include "app/options/help.hpp"
 #include "app/options/typed_values.hpp"
 #include "app/options/unknown_words.hpp"
+#include "base/machine.hpp"
 
 namespace moshpit {
 namespace {
@@ -27,14 +27,6 @@ void occupy_standard_streams() {
   int descriptor = 0;
   while (descriptor >= 0 && descriptor <= STDERR_FILENO) descriptor = open("/dev/null", O_RDWR);
   close(descriptor);
-}
-
-// Each link takes a descriptor. Systems begin with 1,024 and allow a process more if it asks.
-void allow_many_links() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 // The text before and after the first separator. Without one, all of the text comes before.

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <sched.h>
 #include <sstream>
+#include <sys/resource.h>
 #include <unistd.h>
 #include <vector>
 
@@ -105,6 +106,13 @@ std::size_t free_cores() {
   static const Cores cores{static_cast<std::size_t>(std::max(1L, sysconf(_SC_NPROCESSORS_ONLN))),
                            allowed_cores()};
   return free_cores(cores, "");
+}
+
+void allow_many_links() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 }  // namespace moshpit

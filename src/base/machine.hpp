@@ -22,4 +22,7 @@ struct Cores {
 std::size_t free_cores(Cores cores, const std::string& root);
 std::size_t free_cores();
 
+// Each link takes a descriptor. Systems begin with 1,024 and allow a process more if it asks.
+void allow_many_links();
+
 }  // namespace moshpit

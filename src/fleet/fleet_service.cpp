@@ -215,6 +215,11 @@ void FleetService::connected(const PeerId& peer) {
   if (leader_ || !book_.members().find(peer)) courier_.send({{peer}, election_.banner()});
 }
 
+bool FleetService::needs_link_to(const PeerId& peer) const {
+  if (leader_) return leader_->has(peer);
+  return is_enrolled() && (peer == election_.leader().id || book_.members().find(peer));
+}
+
 void FleetService::disconnected(const PeerId& peer, LinkEnd end) {
   lose(peer, end == LinkEnd::lost);
 }

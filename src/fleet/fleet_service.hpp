@@ -51,6 +51,7 @@ class FleetService final : public Service {
   Task<Bytes> answer(Contact from, Bytes question) override;
   void hear(const PeerId& from, Bytes message) override;
   void connected(const PeerId& peer) override;
+  bool needs_link_to(const PeerId& peer) const override;
   void disconnected(const PeerId& peer, LinkEnd end) override;
 
  private:

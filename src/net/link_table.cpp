@@ -84,21 +84,21 @@ bool LinkTable::is_relayed(const PeerId& peer) const {
 }
 
 std::vector<LinkId> LinkTable::surplus(Time now, const IdleSince& idle_since,
-                                       const IsGuest& is_guest) const {
+                                       const IsGuest& is_guest, const IsNeeded& is_needed) const {
   if (standing_ <= limit) return {};
   Idle own;
   Idle guests;
   std::size_t standing_guests = 0;
+  std::size_t left = 0;
   for (const auto& [peer, of_peer] : peers_) {
-    if (!of_peer.standing) continue;
+    if (!of_peer.standing || is_needed(peer)) continue;
     const LinkId link = *of_peer.standing;
     const bool guest = is_guest(link);
-    standing_guests += guest ? 1 : 0;
+    ++(guest ? standing_guests : left);
     const auto since = idle_since(link);
     if (since && *since <= now) (guest ? guests : own).emplace_back(*since, link);
   }
   std::vector<LinkId> out;
-  std::size_t left = standing_ - standing_guests;
   std::ranges::sort(own);
   for (const auto& [since, link] : own) {
     if (left <= limit || (left <= hard_limit && since > now - idle_after)) break;

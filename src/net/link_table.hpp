@@ -82,10 +82,12 @@ class LinkTable {
   using IdleSince = std::function<std::optional<Time>(LinkId)>;
   // Whether this side could not dial the peer again: it accepts no connections.
   using IsGuest = std::function<bool(LinkId)>;
+  // Such a peer's link stays, and counts towards no limit.
+  using IsNeeded = std::function<bool(const PeerId&)>;
   // The links to retire because there are too many: the least recently used that are not busy.
   std::vector<LinkId> surplus(
-      Time now, const IdleSince& idle_since,
-      const IsGuest& is_guest = [](LinkId) { return false; }) const;
+      Time now, const IdleSince& idle_since, const IsGuest& is_guest = [](LinkId) { return false; },
+      const IsNeeded& is_needed = [](const PeerId&) { return false; }) const;
 
  private:
   using Idle = std::vector<std::pair<Time, LinkId>>;

@@ -216,6 +216,19 @@ TEST(LinkTable, GuestsAreCountedByThemselves) {
             std::vector<LinkId>{LinkTable::limit});
 }
 
+TEST(LinkTable, NeededLinksStayAndTakeNoRoomFromOthers) {
+  LinkTable table;
+  for (std::size_t i = 0; i <= 1024 + LinkTable::limit; ++i) {
+    PeerId other = peer(static_cast<int>(i % 256));
+    other.bytes[1] = static_cast<std::byte>(1 + i / 256);
+    table.open(i, {other, peer(0), 1, 7});
+  }
+  const auto is_guest = [](LinkId) { return false; };
+  const auto is_needed = [](const PeerId& other) { return other.bytes[1] <= std::byte{4}; };
+  EXPECT_EQ(table.surplus(Time{} + 2h, all_at_once, is_guest, is_needed),
+            std::vector<LinkId>{1024});
+}
+
 TEST(LinkTable, ABusyLinkIsNeverSurplus) {
   const LinkTable table = crowded();
   const auto some_busy = [](LinkId link) { return link < 5 ? std::nullopt : in_turn(link); };

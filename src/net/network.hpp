@@ -78,6 +78,9 @@ class Service {
   // A link to this peer opened, perhaps in place of another one. Called from the loop.
   virtual void connected(const PeerId& /*peer*/) {}
 
+  // Whether the link to this peer must stay, however many there are and however long it idles.
+  virtual bool needs_link_to(const PeerId& /*peer*/) const { return false; }
+
   // The last link to this peer closed. Called from the loop.
   virtual void disconnected(const PeerId& peer, LinkEnd end) = 0;
 };

@@ -15,6 +15,7 @@ constexpr Duration address_limit = 3s;
 
 // Of several addresses the next one is dialled after so long at the latest (RFC 8305, section 5).
 constexpr Duration head_start = 250ms;
+constexpr int most_greetings = 4;
 
 // A way to a peer that had none may open. It is looked for beside what else goes on.
 constexpr Duration dialled_anew_after = 1min;
@@ -151,13 +152,21 @@ bool Network::State::is_out_of_reach(const Contact& peer) {
   return failure.certain;
 }
 
+// A peer that hundreds dial at one moment closes some links before their greeting.
 Task<> Network::State::dial_for(Address address, Fulfilment<Result<Contact>> done) {
   const Error has_left(ErrorCode::unreachable, "This peer has left the run.");
-  if (leaving_) co_return done.fulfil(has_left);
-  auto link = co_await transport_.dial(address, std::nullopt, loop.now() + address_limit);
-  if (!link) co_return done.fulfil(link.error());
-  auto contact = co_await greet(*std::move(link));
-  done.fulfil(std::move(contact));
+  for (int tries = 1; !leaving_; ++tries) {
+    const Time deadline = loop.now() + address_limit;
+    auto link = co_await transport_.dial(address, std::nullopt, deadline);
+    if (!link) co_return done.fulfil(link.error());
+    auto contact = co_await greet(*std::move(link));
+    const bool was_turned_away =
+        !contact && contact.error().code() == ErrorCode::unreachable && loop.now() < deadline;
+    if (!was_turned_away || tries == most_greetings) co_return done.fulfil(std::move(contact));
+    const Duration pause = from_seconds(tries * seconds(head_start) * loop.random().unit());
+    co_await loop.sleep_for(pause);
+  }
+  done.fulfil(has_left);
 }
 
 Task<Result<Contact>> Network::State::greet(std::unique_ptr<Link> link) {

@@ -344,7 +344,11 @@ void Network::State::tick(bool paused) {
   const auto is_guest = [this](LinkId link) {
     return membership_.helper || conversations_.at(link)->theirs().outbound_only;
   };
-  for (LinkId link : table_.surplus(loop.now(), idle_since, is_guest)) retire(link);
+  const auto is_needed = [this](const PeerId& peer) {
+    return std::ranges::any_of(
+        services_, [&](const auto& one) { return one.second.service.needs_link_to(peer); });
+  };
+  for (LinkId link : table_.surplus(loop.now(), idle_since, is_guest, is_needed)) retire(link);
 }
 
 }  // namespace moshpit

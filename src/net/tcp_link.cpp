@@ -4,10 +4,14 @@
 #include <chrono>
 #include <utility>
 
+#include "base/machine.hpp"
 #include "net/tcp_progress.hpp"
 
 namespace moshpit {
 namespace {
+
+// Half of the usual limit. A program with fewer open files keeps the limit that it has.
+constexpr int many_descriptors = 512;
 
 // So much is read at most when the system says that there is something: to be told takes longer
 // than to read a frame, and others wait meanwhile.
@@ -65,6 +69,7 @@ TcpLink::TcpLink(TlsStream stream, const LinkTerms& terms, Path path)
       progress_(loop_),
       striping_(loop_),
       loops_(loop_) {
+  if (stream_.descriptor() >= many_descriptors) allow_many_links();
   const auto progress = progress_of(stream_.descriptor());
   is_far_ = progress && progress->is_far();
   has_bbr_ = is_far_ && use_bbr(stream_.descriptor());
