@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "sim/training/auto_fleet.hpp"
 #include "test/support/fleet_frames.hpp"
@@ -64,6 +65,35 @@ class Leadership : public ::testing::Test {
   int unequal = 0;
   int repair_frames = 0;
 };
+
+TEST(MoreThanAGroup, AllContributeAndStayEqualWhileSomeDie) {
+  constexpr std::size_t peers = 360;
+  std::unique_ptr<AutoFleet> fleet;
+  std::map<std::uint64_t, std::vector<float>> states;
+  std::set<std::pair<std::size_t, std::uint64_t>> counted;  // a peer and a fragment
+  int unequal = 0;
+  FleetOptions options{.speeds = std::vector(peers, 0.25), .steps = 2000};
+  options.model = [](Random data) { return std::make_unique<StudentModel>(1, data, 32); };
+  options.on_step = [&](std::size_t peer, const StepReport& report) {
+    if (report.rounds.empty() || report.rounds[0].chunks.empty()) return;
+    const RoundReport& round = report.rounds[0];
+    const std::vector<float> state = fleet->peer(peer).state();
+    if (states.try_emplace(report.step, state).first->second != state) ++unequal;
+    for (const ChunkReport& chunk : round.chunks) {
+      if (chunk.contributors[round.self]) counted.emplace(peer, report.step % 4);
+    }
+  };
+  fleet = std::make_unique<AutoFleet>(options);
+  fleet->run_for(3s);
+  for (std::size_t peer = 10; peer < peers; peer += 36) {
+    fleet->world().host(peer).crash();
+    fleet->world().host(peer + 1).vanish();
+  }
+  counted.clear();
+  fleet->run_for(8s);
+  EXPECT_EQ(unequal, 0);
+  EXPECT_EQ(counted.size(), 4 * (peers - 20));
+}
 
 TEST_F(Leadership, AKilledLeaderIsReplacedAtOnce) {
   start();

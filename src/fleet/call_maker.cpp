@@ -77,6 +77,12 @@ Ruling CallMaker::ruling_for(std::uint64_t step, std::span<Enrolment* const> att
     one.missed_samples = std::min(one.missed_samples, most);
     one.anchors.kept.resize(std::min(one.anchors.kept.size(), AnchorNews::most_kept));
   }
+  // A member that sends only in its turn has the time between turns, and few measurements.
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    std::optional<Tempo>& tempo = members[i].tempo;
+    if (tempo && attendees[i]->takes_turns && !attendees[0]->takes_turns)
+      tempo->costs.sending = tempo->costs.latency = 0;
+  }
   return ruling_on(std::move(members), {averaged_at(plan_, step), plan_.outlier_factor}, 0);
 }
 
@@ -103,7 +109,8 @@ std::vector<double> CallMaker::shares_for(const StepCall& call, std::span<Enrolm
   for (std::size_t i = 0; i < members.size(); ++i) {
     const Enrolment& one = *members[i];
     const bool is_proven = one.has_seat || one.steps_attended >= trial || senior <= trial;
-    const bool may_own = list[i].is_host() && is_proven && one.latest_attended + trial >= call.step;
+    const bool may_own = list[i].is_host() && !one.takes_turns && is_proven &&
+                         one.latest_attended + trial >= call.step;
     const double room = 2 * std::min<double>(one.ready.speed, fastest_uplink) - 1 -
                         (one.contact.id == self_ ? of_calls : 0);
     shares.push_back(may_own ? std::max(0.0, room) : 0);
@@ -147,15 +154,22 @@ void CallMaker::send(StepCall call, Ruling ruling, std::span<Enrolment* const> m
   }
   if (ruling.common.tempo) ruling.common.tempo->costs.has_company = members.size() > 1;
   call.ruling = encode(ruling, call.step);
-  address(std::move(call), list, members, out);
+  const std::size_t whole = members.size() > group_size_limit ? attendees.size() : members.size();
+  address(call, list, members.first(whole), out);
+  if (whole < members.size()) {
+    call.ruling = encode_for_listeners(ruling, call.step);
+    address(call, list, members.subspan(whole), out);
+  }
+  previous_ = list;
+  previous_call_ = call.id;
 }
 
 // Those that have had the previous call get only the changes of the member list.
-void CallMaker::address(StepCall call, const StepMembers& list, std::span<Enrolment* const> members,
-                        Letters& out) {
+void CallMaker::address(StepCall call, const StepMembers& list,
+                        std::span<Enrolment* const> receivers, Letters& out) const {
   std::vector<PeerId> regulars;
   std::vector<PeerId> newcomers;
-  for (Enrolment* one : members) {
+  for (Enrolment* one : receivers) {
     const bool is_regular = std::exchange(one->knows_call, call.id) == previous_call_;
     (is_regular ? regulars : newcomers).push_back(one->contact.id);
   }
@@ -165,8 +179,8 @@ void CallMaker::address(StepCall call, const StepMembers& list, std::span<Enrolm
     call.roster = StepMembers().change_to(list);
     out.push_back({std::move(newcomers), call});
   }
-  call.roster = std::exchange(previous_, list).change_to(list);
-  call.roster.base = std::exchange(previous_call_, call.id);
+  call.roster = previous_.change_to(list);
+  call.roster.base = previous_call_;
   out.push_back({std::move(regulars), std::move(call)});
 }
 

@@ -1,5 +1,4 @@
 // CallMaker: turns the notes that have reached the leader into a step's call. Pure.
-// What the leader knows of a member.
 #pragma once
 
 #include <cstdint>
@@ -14,19 +13,23 @@
 
 namespace moshpit {
 
+// What the leader knows of a member.
 struct Enrolment {
   Contact contact;
   std::uint32_t number = 0;  // in the order of joining
   bool listens = false;
   bool is_awaited = false;
   bool has_seat = false;
-  Ready ready{};  // for its first step that is not called yet, or else its latest one
+  bool takes_turns = false;
+  bool sits_out = false;  // of the open step, unless another member is late
+  Ready ready{};          // for its first step that is not called yet, or else its latest one
   std::map<std::uint64_t, Ready> later{};
   Time heard{};
   Duration round_trip{0};
   std::uint64_t calls_unheard = 0;
   std::uint64_t steps_attended = 0;
   std::uint64_t latest_attended = 0;
+  std::map<std::uint32_t, std::uint64_t> latest_turns{};  // the same by fragment
   std::uint64_t knows_call = 0;
   // While it is sent away to catch up, again and again.
   Time first_refusal{};
@@ -49,8 +52,8 @@ class CallMaker {
  private:
   std::vector<double> shares_for(const StepCall& call, std::span<Enrolment* const> members,
                                  const StepMembers& list) const;
-  void address(StepCall call, const StepMembers& list, std::span<Enrolment* const> members,
-               Letters& out);
+  void address(StepCall call, const StepMembers& list, std::span<Enrolment* const> receivers,
+               Letters& out) const;
   double bytes_a_bit(std::uint64_t step) const;
 
   const RunPlan& plan_;

@@ -48,7 +48,7 @@ LinkGauge::Step CalledStep::measured(double local_step) {
                        static_cast<double>(call.owners.size());
   const double others = std::max(1.0, call.attendees - 1.0);
   const double sent = (1 - share) * upload->bits() / bits +
-                      static_cast<double>(lineup.members().size() - 1) * share;
+                      static_cast<double>(lineup.children(lineup.self()).size()) * share;
   step.load = call.sites.empty()
                   ? sent / std::max(1 - share, others / static_cast<double>(owners.count()))
                   : 2;

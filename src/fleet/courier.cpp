@@ -10,6 +10,12 @@ constexpr Duration longest_dial = std::chrono::seconds(3);
 constexpr int failures_of_a_missing_path = 3;
 constexpr Duration time_to_write = std::chrono::milliseconds(2);
 constexpr Duration failures_are_kept = std::chrono::minutes(1);
+// A large fleet's member list takes seconds to reach everybody. If it left at once, no link would
+// finish sooner, and all would seem silent.
+constexpr std::size_t most_bytes_at_once = 4U << 20U;
+constexpr std::size_t bytes_of_a_portion = 1U << 20U;
+constexpr Duration longest_portion = std::chrono::seconds(1);
+constexpr Duration between_polls = std::chrono::milliseconds(10);
 
 }  // namespace
 
@@ -31,14 +37,48 @@ Task<> Courier::dial(Contact peer) {
 std::size_t Courier::send(const Letter& letter) {
   const SharedBytes bytes(encode(letter.message));
   const auto* const part = std::get_if<StepPart>(&letter.message);
+  const bool is_long = letter.to.size() * bytes.view().size() > most_bytes_at_once;
   for (const PeerId& peer : letter.to) {
     if (part != nullptr && part->wants_receipt) {
       tasks_.spawn(send_last(peer, bytes));
+    } else if (part == nullptr && (is_long || held_.contains(peer))) {
+      hold(peer, bytes);
     } else {
       send_now(peer, bytes, part != nullptr ? Priority::bulk : Priority::control);
     }
   }
+  if (!held_.empty() && !std::exchange(sends_held_, true)) tasks_.spawn(send_held());
   return bytes.view().size();
+}
+
+void Courier::hold(const PeerId& peer, const SharedBytes& bytes) {
+  if (!held_.contains(peer)) held_in_order_.push_back(peer);
+  held_[peer].push_back(bytes);
+}
+
+Task<> Courier::send_held() {
+  while (!held_.empty()) {
+    std::vector<PeerId> peers;
+    for (std::size_t sent = 0; sent < bytes_of_a_portion && !held_.empty();
+         held_in_order_.pop_front()) {
+      const auto mail = held_.extract(peers.emplace_back(held_in_order_.front()));
+      for (const SharedBytes& bytes : mail.mapped()) {
+        send_now(mail.key(), bytes, Priority::control);
+        sent += bytes.view().size();
+      }
+    }
+    const Time until = network_.loop().now() + longest_portion;
+    while (2 * in_flight_to(peers) > bytes_of_a_portion && network_.loop().now() < until)
+      co_await network_.loop().sleep_for(between_polls);
+  }
+  sends_held_ = false;
+}
+
+std::size_t Courier::in_flight_to(const std::vector<PeerId>& peers) {
+  std::size_t bytes = 0;
+  for (const PeerId& peer : peers)
+    bytes += network_.on_its_way(peer).value_or(network_.backlog(peer));
+  return bytes;
 }
 
 void Courier::send_now(const PeerId& peer, const SharedBytes& bytes, Priority priority) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -47,10 +48,16 @@ class Courier {
   void send_now(const PeerId& peer, const SharedBytes& bytes, Priority priority);
   Task<> send_last(PeerId peer, SharedBytes bytes);
   Task<> dial(Contact peer);
+  void hold(const PeerId& peer, const SharedBytes& bytes);
+  Task<> send_held();
+  std::size_t in_flight_to(const std::vector<PeerId>& peers);
 
   Network& network_;
   std::function<void(const PeerId&)> unreachable_;
   std::multimap<PeerId, Mail> waiting_;
+  std::map<PeerId, std::vector<SharedBytes>> held_;  // a long letter, and those that follow it
+  std::deque<PeerId> held_in_order_;
+  bool sends_held_ = false;
   std::set<PeerId> dialing_;
   std::map<PeerId, Failures> failures_;
   TaskGroup tasks_;

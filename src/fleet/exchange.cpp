@@ -63,6 +63,7 @@ std::optional<Collector> Exchange::collector_for(bool is_owner, RecentLags& lags
   if (chunks.empty()) return std::nullopt;
   std::ranges::sort(chunks);
   Stragglers stragglers(lags, began_, lineup_.call().slack);
+  if (lineup_.members().size() > group_size_limit) stragglers.hurry_in(lineup_.call().step);
   for (std::uint32_t i = 0; i < slices_.size(); ++i) {
     if (senders[i])
       stragglers.expect(i, is_owner ? !lineup_.is_in_own_site(i) : i != lineup_.self());
@@ -166,9 +167,9 @@ void Exchange::excuse(const PeerId& peer, Time now) {
   if (is_over() || !member) return;
   excused_.insert(peer);
   if (!asked_.empty() && asked_.back() == peer) asks_again_ = Time::min();
-  if (*member >= slices_.size()) return;
-  if (as_owner_) as_owner_->excuse(*member, now);
-  if (as_deputy_) as_deputy_->excuse(*member, now);
+  const bool attends = *member < slices_.size();
+  if (attends && as_owner_) as_owner_->excuse(*member, now);
+  if (attends && as_deputy_) as_deputy_->excuse(*member, now);
   for (std::uint32_t i = 0; i < slices_.size(); ++i) {
     if (i == *member || lineup_.parent(lineup_.self(), static_cast<std::uint16_t>(i)) == *member)
       owners_.excuse(i, now);

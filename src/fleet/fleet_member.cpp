@@ -161,7 +161,8 @@ Task<RoundReport> FleetMember::exchange(Group group, WeightedVector& vector, Rev
   if (step == nullptr || !is_of_use) co_return failed_round(group, now);
   RoundReport report = step->report(now);
   if (step->exchange->is_complete()) {
-    if (!is_backlog && !step->lineup.attends())
+    // In a larger fleet a listener has missed nothing, and late results may be a relay's fault.
+    if (!is_backlog && !step->lineup.attends() && size() <= group_size_limit)
       gauge_->listened(step->measured(local_step_), step->called);
     StepVectors means = step->exchange->values().vectors_of(step->exchange->results());
     vector.packed = std::move(means.change);

@@ -5,6 +5,7 @@
 
 #include "base/fragments.hpp"
 #include "fleet/sides.hpp"
+#include "fleet/turn_order.hpp"
 
 namespace moshpit {
 namespace {
@@ -74,7 +75,7 @@ void Leader::hear(const Contact& from, Join join, Duration round_trip, Time now)
   member->is_awaited = join.is_stepping || !has_called();
   member->ready.neighbors = std::move(join.neighbors);
   member->knows_call = 0;
-  if (open_ && member->is_awaited && member->ready.step < open_->step)
+  if (open_ && member->is_awaited && !member->sits_out && member->ready.step < open_->step)
     open_->notes.expect(member->number, member->has_seat);
   if (gathering_) {
     for (Seal& seal : join.seals) keep(std::move(seal));
@@ -99,7 +100,8 @@ void Leader::hear(const Contact& from, Ready ready, Duration round_trip, Time no
   member->is_awaited = !ready.is_catching_up || (open_ && open_->needs_all);
   member->ready = std::move(ready);
   if (previous_ && step == previous_->step) previous_->notes.came(member->number, now);
-  if (open_ && member->is_awaited) open_->notes.expect(member->number, member->has_seat);
+  if (open_ && member->is_awaited && !member->sits_out)
+    open_->notes.expect(member->number, member->has_seat);
   if (open_ && step >= open_->step) open_->notes.came(member->number, now);
   if (step <= called_ || (open_ && step < open_->step))
     letters_.push_back({{from.id}, Signal{Signal::Kind::passed, step}});
@@ -249,6 +251,7 @@ void Leader::open_next(const Outlook& outlook) {
            needs_all,
            {lags_, outlook.now, slack() + extra,
             step <= repairs_until_ ? time_for_a_state : Stragglers::usual_timeout}};
+  if (listeners(outlook.now).size() > group_size_limit) open_->notes.hurry_in(step);
   // Owners have the busiest links, and a step without most of them would overload the others.
   const auto is_owner = [&](const auto& one) {
     return one.second.has_seat && one.second.is_awaited;
@@ -256,7 +259,8 @@ void Leader::open_next(const Outlook& outlook) {
   const bool has_owners = std::ranges::count_if(members_, is_owner) > 2;
   Letter due{{}, Signal{Signal::Kind::due, step}};
   for (const auto& [id, member] : members_) {
-    if (member.is_awaited) open_->notes.expect(member.number, member.has_seat || !has_owners);
+    if (member.is_awaited && !member.sits_out)
+      open_->notes.expect(member.number, member.has_seat || !has_owners);
     if (member.ready.step < step) due.to.push_back(id);
   }
   for (const auto& [id, member] : members_) {
@@ -273,7 +277,8 @@ void Leader::await_other_side(Time now) {
   }
 }
 
-// The oldest first. The leader needs the results for its seal, even if it does not train.
+// In their turn, which it marks. The leader needs the results for its seal, even if it does not
+// train.
 std::vector<Enrolment*> Leader::listeners(Time now) {
   std::vector<Enrolment*> all;
   for (auto& [id, member] : members_) {
@@ -283,11 +288,13 @@ std::vector<Enrolment*> Leader::listeners(Time now) {
     if (member.listens || id == self_ || member.ready.step == open_->step) all.push_back(&member);
   }
   std::ranges::sort(all, {}, &Enrolment::number);
+  order_by_turn(all, fragment_at(plan_, open_->step));
+  for (Enrolment* one : all) one->sits_out = one->sits_out && !open_->needs_all;
   return all;
 }
 
-// Beyond the largest group, the oldest half attends every step and keeps its chunks. The others
-// take turns.
+// Otherwise in the order of joining, which keeps the changes of the member list short. A listener's
+// report names it after the attendees, so one place of a group stays free.
 std::size_t Leader::put_attendees_first(std::vector<Enrolment*>& members) const {
   const auto is_ready = [this](const Enrolment* one) { return one->ready.step == open_->step; };
   const bool is_packed = std::ranges::any_of(
@@ -296,10 +303,14 @@ std::size_t Leader::put_attendees_first(std::vector<Enrolment*>& members) const 
     return is_ready(one) && one->ready.is_packed == is_packed;
   });
   const auto ready = static_cast<std::size_t>(others - members.begin());
-  if (members.size() <= group_size_limit || ready < group_size_limit) return ready;
-  std::ranges::stable_sort(members.begin() + group_size_limit / 2, others, {},
-                           &Enrolment::latest_attended);
-  return group_size_limit - 1;
+  if (members.size() <= group_size_limit) return ready;
+  const std::size_t attendees = std::min(ready, group_size_limit - 1);
+  const auto seniority = [](const Enrolment* one) {
+    return std::pair(one->takes_turns, one->number);
+  };
+  std::ranges::sort(std::span(members).first(attendees), {}, seniority);
+  std::ranges::sort(std::span(members).subspan(attendees), {}, seniority);
+  return attendees;
 }
 
 // They become listeners, whose step fails. Returns the number of attendees that are left.
@@ -368,7 +379,7 @@ void Leader::close(Time now) {
 void Leader::note_attendance(std::span<Enrolment* const> attendees) {
   for (Enrolment* one : attendees) {
     ++one->steps_attended;
-    one->latest_attended = open_->step;
+    one->latest_attended = one->latest_turns[fragment_at(plan_, open_->step)] = open_->step;
   }
   for (auto& [id, member] : members_) {
     ++member.calls_unheard;

@@ -2,11 +2,29 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
 #include "base/hash.hpp"
 
 namespace moshpit {
+namespace {
+
+// An owner sends a result to the attendees, and once to each team.
+constexpr std::size_t listener_teams = 64;
+
+// It follows from the ID, so teammates stay linked while others come and go.
+std::size_t team_of(const Contact& member) {
+  return std::to_integer<std::size_t>(member.id.bytes[0]) % listener_teams;
+}
+
+}  // namespace
+
+// It shrinks by one with each further member, so a join moves few chunks.
+std::size_t regular_attendees(std::size_t members) {
+  if (members <= group_size_limit) return members;
+  return group_size_limit - std::min(members - group_size_limit + 1, group_size_limit / 2);
+}
 
 Lineup::Lineup(StepCall call, StepMembers members, std::uint16_t self, const PeerId& leader)
     : call_(std::move(call)),
@@ -17,18 +35,42 @@ Lineup::Lineup(StepCall call, StepMembers members, std::uint16_t self, const Pee
   for (std::size_t i = 0; i < call_.attendees && !call_.sites.empty(); ++i) {
     if (members_[i].is_host()) deputies_[call_.sites[i]].push_back(static_cast<std::uint16_t>(i));
   }
+  if (members_.size() <= group_size_limit) return;
+  relays_.resize(listener_teams);
+  for (std::size_t i = call_.attendees; i < members_.size(); ++i) {
+    const bool has_deputy = !deputies_.empty() && !deputies_[call_.sites[i]].empty();
+    if (members_[i].is_host() && members_[i].id != leader_ && !has_deputy)
+      relays_[team_of(members_[i])].push_back(static_cast<std::uint16_t>(i));
+  }
+}
+
+bool Lineup::is_regular() const {
+  return members_.size() <= group_size_limit ||
+         (attends() && self_ < regular_attendees(members_.size()));
+}
+
+// The leader's seal must not wait for a relay.
+std::uint16_t Lineup::relay(std::uint16_t member, std::uint16_t owner) const {
+  if (relays_.empty() || member < call_.attendees || members_[member].id == leader_) return member;
+  const std::vector<std::uint16_t>& team = relays_[team_of(members_[member])];
+  return team.empty() ? member : team[owner % team.size()];
 }
 
 std::uint16_t Lineup::parent(std::uint16_t member, std::uint16_t owner) const {
-  if (call_.sites.empty() || call_.sites[member] == call_.sites[owner]) return owner;
-  const std::vector<std::uint16_t>& deputies = deputies_[call_.sites[member]];
-  const std::uint16_t deputy = deputies.empty() ? member : deputies[owner % deputies.size()];
+  std::span<const std::uint16_t> deputies;
+  if (!call_.sites.empty()) {
+    if (call_.sites[member] == call_.sites[owner]) return owner;
+    deputies = deputies_[call_.sites[member]];
+  }
+  const std::uint16_t deputy =
+      deputies.empty() ? relay(member, owner) : deputies[owner % deputies.size()];
   return deputy == member ? owner : deputy;
 }
 
 std::vector<std::uint16_t> Lineup::children(std::uint16_t owner) const {
   std::vector<std::uint16_t> all;
-  if (owner != self_ && (call_.sites.empty() || parent(self_, owner) != owner)) return all;
+  const bool is_leaf = call_.sites.empty() && (relays_.empty() || attends());
+  if (owner != self_ && (is_leaf || parent(self_, owner) != owner)) return all;
   // Each begins at another member, so that no downlink gets all first parts at once.
   for (std::size_t i = 1; i < members_.size(); ++i) {
     const auto member = static_cast<std::uint16_t>((self_ + i) % members_.size());

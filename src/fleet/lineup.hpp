@@ -2,6 +2,7 @@
 //
 // In each other site, one attendee is an owner's deputy. It sends the owner the mean of its site's
 // contributions, and passes the results on. So a chunk crosses a site's link once each way.
+// In a fleet that is larger than a group, the other listeners pass results on in teams.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +14,9 @@
 
 namespace moshpit {
 
+// So many members attend every step, and may own chunks. The others take turns.
+std::size_t regular_attendees(std::size_t members);
+
 class Lineup {
  public:
   // Requires: the members are those of the call, and `self` is one of them.
@@ -23,6 +27,8 @@ class Lineup {
   std::uint16_t self() const { return self_; }
   const PeerId& leader() const { return leader_; }
   bool attends() const { return self_ < call_.attendees; }
+  // Whether this member can expect to attend the fragment's next step.
+  bool is_regular() const;
 
   // Who gets a member's contributions to that owner's chunks, and sends it their results.
   std::uint16_t parent(std::uint16_t member, std::uint16_t owner) const;
@@ -42,11 +48,14 @@ class Lineup {
   std::vector<Contact> successors() const;
 
  private:
+  std::uint16_t relay(std::uint16_t member, std::uint16_t owner) const;
+
   StepCall call_;
   StepMembers members_;
   std::uint16_t self_;
   PeerId leader_;
   std::vector<std::vector<std::uint16_t>> deputies_;  // by site
+  std::vector<std::vector<std::uint16_t>> relays_;  // by team; only in a fleet larger than a group
 };
 
 }  // namespace moshpit

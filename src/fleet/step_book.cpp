@@ -57,7 +57,7 @@ void StepBook::offer(std::uint64_t step, StepVectors vectors, std::optional<Carr
       offers_.emplace(step, Offer{{step, std::move(vectors), share, fragment.next_first}, carry})
           .first->second;
   fragment.next_first = offer.upload.next_first();
-  if (!fragment.lineup) return;
+  if (!fragment.lineup || !fragment.lineup->is_regular()) return;
   Letters letters;
   offer.upload.send(*fragment.lineup, nullptr, part_size(), letters);
   for (Letter& letter : letters) {

@@ -3,7 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/random.hpp"
+
 namespace moshpit {
+namespace {
+
+constexpr std::size_t peers_for_one_dropped = 20;
+constexpr double share_of_patient_steps = 0.15;
+// So long a slack is for a meeting or a run's end, where a late peer loses more than a turn.
+constexpr Duration slack_for_everybody = std::chrono::seconds(1);
+
+}  // namespace
 
 Stragglers::Stragglers(RecentLags& lags, Time now, Duration slack, Duration timeout)
     : lags_(&lags),
@@ -13,6 +23,10 @@ Stragglers::Stragglers(RecentLags& lags, Time now, Duration slack, Duration time
       timeout_(timeout),
       usual_lag_(lags.longest()) {
   lags.wait_begins();
+}
+
+void Stragglers::hurry_in(std::uint64_t step) {
+  hurries_ = slack_ < slack_for_everybody && !Random(step).chance(share_of_patient_steps);
 }
 
 void Stragglers::expect(std::uint32_t peer, bool counts) {
@@ -47,6 +61,8 @@ void Stragglers::end(std::uint32_t peer, bool has_come, Time now) {
     if (has_come) ++counted_here_;
   }
   if (!half_came_ && counted_here_ >= counted_missing_) half_came_ = now;
+  if (half_came_ && hurries_ && missing_ <= peers_.size() / peers_for_one_dropped)
+    ends_without_last_ = std::min(ends_without_last_, now + slack_ + (now - *half_came_) / 2);
 }
 
 // A step with more bytes than the recent ones spreads its arrivals further.
@@ -56,7 +72,7 @@ Duration Stragglers::allowance() const {
 
 Time Stragglers::deadline() const {
   if (missing_ == 0) return Time::min();
-  return half_came_.value_or(progress_ + timeout_) + allowance();
+  return std::min(ends_without_last_, half_came_.value_or(progress_ + timeout_) + allowance());
 }
 
 }  // namespace moshpit

@@ -3,7 +3,6 @@
 // No failure detector is needed, because giving up costs little: the work stays in the weights. So
 // once half of the peers have come, the others get only a slack, and as long as the last ones have
 // recently needed. Until then the fault may be this peer's own, and it waits far longer.
-// How long after the first half the last peer came, in recent waits of one kind.
 #pragma once
 
 #include <algorithm>
@@ -17,6 +16,7 @@
 
 namespace moshpit {
 
+// How long after the first half the last peer came, in recent waits of one kind.
 class RecentLags {
  public:
   void wait_begins() { lags_.at(++waits_ % lags_.size()) = {}; }
@@ -39,6 +39,9 @@ class Stragglers {
   // `timeout`: without any progress, before half have come. The lags outlive it.
   Stragglers(RecentLags& lags, Time now, Duration slack, Duration timeout = usual_timeout);
 
+  // For hundreds of peers, of which some are always dead or stalled: the last few get little time.
+  // A few steps, the same ones for everybody, are exempt, so that no peer is always left out.
+  void hurry_in(std::uint64_t step);
   // Peers in one's own site say nothing about the link to the others, so they do not `count`.
   void expect(std::uint32_t peer, bool counts = true);
   // Call it also for a peer that is too late, so that it gets longer next time.
@@ -64,11 +67,13 @@ class Stragglers {
   Duration slack_;
   Duration timeout_;
   Duration usual_lag_;
+  bool hurries_ = false;
   FlatMap<std::uint32_t, State> peers_;
   std::size_t missing_ = 0;
   std::size_t counted_missing_ = 0;
   std::size_t counted_here_ = 0;
   std::optional<Time> half_came_;
+  Time ends_without_last_ = Time::max();
 };
 
 }  // namespace moshpit

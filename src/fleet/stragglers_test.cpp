@@ -36,5 +36,23 @@ TEST_F(WaitForFour, ALatePeerGetsLongerButAFrozenOneNotItsWholeAbsence) {
   EXPECT_EQ(after(3).deadline(), Time{} + 600ms);
 }
 
+TEST(WaitForMany, TheLastFewGetTheirTimeOnlyInSomeWaits) {
+  const auto waits_in_time = [](Duration slack) {
+    RecentLags lags;
+    int in_time = 0;
+    for (std::uint64_t step = 1; step <= 200; ++step) {
+      Stragglers wait(lags, Time{}, slack);
+      wait.hurry_in(step);
+      for (std::uint32_t peer = 0; peer < 200; ++peer) wait.expect(peer);
+      for (std::uint32_t peer = 1; peer < 200; ++peer) wait.came(peer, Time{});
+      in_time += wait.is_over(Time{} + slack + 500ms) ? 0 : 1;
+      wait.came(0, Time{} + slack + 500ms);
+    }
+    return in_time;
+  };
+  EXPECT_NEAR(waits_in_time(100ms), 30, 12);
+  EXPECT_EQ(waits_in_time(5s), 200);
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -1,6 +1,5 @@
 // The messages of auto mode's steps (docs/internals/fleet.md). All are one-way. Decoding checks
 // ranges, and believes no length that it is told.
-// The most peers that one leader lists.
 #pragma once
 
 #include <cstddef>
@@ -17,6 +16,7 @@
 
 namespace moshpit {
 
+// The most peers that one leader lists.
 inline constexpr std::size_t fleet_limit = 2048;
 // An uplink counts as at most so many times the usual one.
 inline constexpr double fastest_uplink = 4;

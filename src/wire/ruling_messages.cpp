@@ -102,9 +102,7 @@ void add_member(const wire::fleet::Ruling& in, int i, const Sketch& sketch, std:
   verdict.norm_limit = limit_of_code(in.norm_limit(i));
 }
 
-}  // namespace
-
-Bytes encode(const Ruling& ruling, std::uint64_t step) {
+wire::fleet::Ruling message_of(const Ruling& ruling, std::uint64_t step) {
   wire::fleet::Ruling out;
   out.set_common(std::string(as_text(encode(ruling.common))));
   out.set_has_company(ruling.common.tempo && ruling.common.tempo->costs.has_company);
@@ -126,13 +124,30 @@ Bytes encode(const Ruling& ruling, std::uint64_t step) {
     out.add_steps_since_settled(steps_since(member.anchors.settled_until, step));
     out.add_steps_since_spoilt(steps_since(member.anchors.spoilt_step, step));
   }
+  return out;
+}
+
+}  // namespace
+
+Bytes encode(const Ruling& ruling, std::uint64_t step) {
+  return serialise(message_of(ruling, step));
+}
+
+Bytes encode_for_listeners(const Ruling& ruling, std::uint64_t step) {
+  wire::fleet::Ruling out = message_of(ruling, step);
+  out.clear_weight();
+  out.clear_norm_limit();
   return serialise(out);
 }
 
 std::optional<Ruling> decode_ruling(ByteView bytes, std::uint64_t step) {
   wire::fleet::Ruling in;
-  if (!parse(in, bytes) || !is_plausible_ruling(in) || in.common().size() > member_note_limit)
-    return std::nullopt;
+  if (!parse(in, bytes)) return std::nullopt;
+  if (in.weight().empty() && in.norm_limit().empty()) {
+    in.mutable_weight()->Resize(in.standing_size(), 0);
+    in.mutable_norm_limit()->Resize(in.standing_size(), 0);
+  }
+  if (!is_plausible_ruling(in) || in.common().size() > member_note_limit) return std::nullopt;
   auto common = decode_provenance(as_bytes(in.common()));
   if (!common) return std::nullopt;
   if (common->tempo) common->tempo->costs.has_company = in.has_company();

@@ -12,6 +12,8 @@
 namespace moshpit {
 
 Bytes encode(const Ruling& ruling, std::uint64_t step);
+// Without the weights and norm limits, which only those need that sum contributions.
+Bytes encode_for_listeners(const Ruling& ruling, std::uint64_t step);
 std::optional<Ruling> decode_ruling(ByteView bytes, std::uint64_t step);
 
 }  // namespace moshpit
