@@ -7,7 +7,7 @@ endforeach()
 # Unit tests that simulate thousands of peers or search many schedules belong to `sweeps`.
 set(MOSHPIT_LONG_CASES_directory_test *LookUpsAreRight*)
 set(MOSHPIT_LONG_CASES_reduce_test TakeOverSearch.*:Balance.*)
-set(MOSHPIT_LONG_CASES_swarm_test AutoRegression.*)
+set(MOSHPIT_LONG_CASES_swarm_test AutoRegression.*:MoreThanAGroup.*)
 
 # moshpit_stage(stage TESTS names... TARGETS targets...)
 #   ignores tests that this configuration does not have, such as those that a sanitizer leaves out.

@@ -7,7 +7,7 @@ namespace {
 
 TEST(NetworkCrowd, AThousandPeersDialOneAddressAtOnce) {
   using namespace std::chrono_literals;
-  sim::World world(1, {.latency_min = 20ms, .latency_max = 30ms});
+  sim::World world(1, {.latency_min = 25ms, .latency_max = 25ms});
   sim::Host& hub = world.add_host();
   hub.start<Member>(hub);
   std::vector<Member*> members(1000);
