@@ -71,6 +71,13 @@ class RoundingTest(LockstepRuns):
         losses = self.train(problem, EQUAL, data.expected_loss, bandwidth=SLOW_LINK)
         self.assertLess(losses[300], 1.5 * data.expected_loss(problem.in_plain_pytorch()))
 
+    def test_adam_converges_with_a_few_inputs_that_are_a_hundred_times_as_large(self):
+        data = Regression(torch.where(torch.arange(256) % 64 == 0, 100.0, 1.0), 32, batch_size=64)
+        data.slopes *= 16
+        problem = Problem(data.model, partial(Adam, lr=0.05), data.loss, 300)
+        losses = self.train(problem, EQUAL[:3], data.expected_loss, bandwidth=SLOW_LINK)
+        self.assertLess(losses[300], 1.5 * data.expected_loss(problem.in_plain_pytorch()))
+
     def test_the_final_averages_do_not_spoil_the_model(self):
         rows, rank = 2000, 8
         truth = 0.6 * constants(4, 2, rows, rank)
