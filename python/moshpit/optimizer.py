@@ -140,7 +140,7 @@ class Optimizer(Optimizers):
                 self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
             self._wrap(model, stepping)
             self._membership = Membership(settings, self._model, self._ranks, checkpoint_every)
-            self._shared = SharedWeights(self._model, self._ranks, self._membership)
+            self._shared = SharedWeights(self._model, self._ranks, self._membership, self.members)
             self._start(timeout)
         except BaseException:
             self._close(no_save_because="it has failed to start")

@@ -14,7 +14,7 @@ import transformers
 from framework_length_test import DATA, fit, logged, train
 from framework_resume_test import Value
 from lightning.pytorch.callbacks import EarlyStopping, ModelCheckpoint
-from moshpit._run.best_model import Claim, decide
+from moshpit._run.best_model import BestModel, Claim, decide
 from optimizer_runs import OptimizerRuns
 from safetensors.torch import load_file
 from torch.utils.data import DataLoader
@@ -43,6 +43,13 @@ class Transformers(OptimizerRuns):
             result = train(self.folder(), 1, pause=0, max_steps=100, **every(2),
                            callbacks=[transformers.EarlyStoppingCallback(2)])
         self.assertEqual(len(logged(result, "eval_loss")), 6)
+
+    def test_the_score_that_it_offers_is_that_of_its_saved_model(self):
+        with shared_are([5, 4, 0.1, 6]), mock.patch.object(BestModel, "agree") as agree:
+            agree.side_effect = lambda _, own: own
+            result = train(self.folder(), 1, pause=0, max_steps=25, load_best_model_at_end=True,
+                           **{**every(5), "save_steps": 10})
+        self.assert_close([result["value"], agree.call_args.args[1]], [4, 3.9])
 
     def test_all_machines_load_the_best_model_of_any(self):
         def machine(steps, is_greater):
@@ -94,6 +101,12 @@ class Lightning(OptimizerRuns):
             result = fit(self.folder(), 1, val_check_interval=2,
                          callbacks=[EarlyStopping("loss", patience=2)])
         self.assertEqual(len(result["validated"]), 6)
+
+    def test_repeated_validations_do_not_put_off_a_check_at_the_end_of_an_epoch(self):
+        stopper = EarlyStopping("loss", patience=1, check_on_train_epoch_end=True)
+        with shared_are(3 + index // 3 for index in itertools.count()):
+            result = fit(self.folder(), 1, val_check_interval=10, callbacks=[stopper])
+        self.assertEqual(len(result["validated"]), 12)
 
 
 if __name__ == "__main__":

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Optimizer.shared_weights() gives the model the run's weights, and gives its own back."""
 
+import contextlib
 import time
 import unittest
 from unittest import mock
 
 import moshpit
 import numpy as np
+import schedulefree
 import torch
 from devices import DEVICE
 from optimizer_runs import OptimizerRuns, batch_of, loss_of, small_model, step, weights
@@ -92,6 +94,24 @@ class OneMachine(OptimizerRuns):
             torch.nn.init.zeros_(self.model[0].weight)
         own[:28] = 0
         self.assert_weights(own)
+
+    def test_a_schedule_free_optimizer_may_change_its_mode_in_the_block(self):
+        def after(calls, in_block):
+            model = small_model()
+            inner = schedulefree.SGDScheduleFree(model.parameters(), 0.1)
+            inner.train()
+            with join(model, inner) as optimizer, shared_are(3):
+                for done in range(3):
+                    step(model, optimizer, batch_of(done))
+                with optimizer.shared_weights() if in_block else contextlib.nullcontext():
+                    for call in calls:
+                        getattr(inner, call)()
+                result = weights(model)
+                inner.train()
+                return torch.cat([result, weights(model)])
+
+        for calls in (["eval"], ["eval", "train"]):
+            self.assert_close(after(calls, True), after(calls, False))
 
     def test_a_step_in_the_block_goes_on_from_the_own_weights(self):
         self.start()

@@ -143,18 +143,31 @@ def _use_shared_weights(trainer: Any, optimizer: Optimizer, patches: Patches) ->
     """Around all hooks of a validation, because a callback may swap in an EMA for it."""
     loop = trainer.fit_loop.epoch_loop.val_loop
     validate, save = loop.run, trainer.save_checkpoint
+    only_repeats: dict[int, bool] = {}  # since each EarlyStopping's latest check
 
     def validate_shared() -> Any:
         with optimizer.shared_weights():
-            if optimizer._shared.repeats_validation():
-                for one in trainer.early_stopping_callbacks:  # the same weights cannot be better
-                    one.wait_count -= 1
+            is_repeat = optimizer._shared.repeats_validation()
+            for one in trainer.early_stopping_callbacks:
+                only_repeats[id(one)] = is_repeat and only_repeats.get(id(one), True)
             return validate()
+
+    def excuse_repeats(stopper: Any) -> None:
+        check = stopper._run_early_stopping_check
+
+        def check_new_weights(*arguments: Any) -> None:
+            if only_repeats.pop(id(stopper), False):  # the same weights cannot be better
+                stopper.wait_count -= 1
+            check(*arguments)
+
+        patches.set(stopper, "_run_early_stopping_check", check_new_weights)
 
     def save_shared(*arguments: Any, **options: Any) -> None:
         with optimizer.shared_weights():
             save(*arguments, **options)
 
+    for one in trainer.early_stopping_callbacks:
+        excuse_repeats(one)
     patches.set(loop, "run", validate_shared)
     patches.set(trainer, "save_checkpoint", save_shared)
 

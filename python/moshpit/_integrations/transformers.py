@@ -42,6 +42,7 @@ class TransformersRun(TrainerCallback):
         self._patches = Patches()
         self._readers: list[Reader] = []
         self._loss: Any = 0
+        self._saved_metric: Optional[float] = None  # best_metric may be of an unsaved model
         self._global_step = 0  # including the step in progress
         self._planned_epochs = self._epoch_size = 0
         self._output_dir: str = trainer.args.output_dir  # as the script has named it
@@ -123,11 +124,12 @@ class TransformersRun(TrainerCallback):
 
     def state_dict(self) -> dict[str, Any]:
         state = self._trainer.state
-        return {"global_step": self._global_step,
+        return {"global_step": self._global_step, "saved_metric": self._saved_metric,
                 "best": {name: getattr(state, name, None) for name in _OF_THE_BEST}}
 
     def load_state_dict(self, saved: dict[str, Any]) -> None:
         self._global_step = max(self._global_step, saved["global_step"])
+        self._saved_metric = saved.get("saved_metric", saved["best"]["best_metric"])
         best = saved["best"]["best_model_checkpoint"]
         try:
             own = best and self._own_copy_of(Path(best))
@@ -153,6 +155,11 @@ class TransformersRun(TrainerCallback):
         if self.optimizer is not None and logs and "loss" in logs:
             logs.update(logged_metrics(self.optimizer))
 
+    def on_save(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
+                **_: Any) -> None:
+        if str(state.best_model_checkpoint).endswith(f"-{state.global_step}"):
+            self._saved_metric = state.best_metric
+
     def on_train_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
                      **_: Any) -> None:
         assert self.optimizer is not None
@@ -166,8 +173,8 @@ class TransformersRun(TrainerCallback):
         """The Trainer has just loaded this machine's best checkpoint, if it has one."""
         if optimizer._is_closed:
             return
-        metric = state.best_metric if state.best_model_checkpoint else None
-        own = None if metric is None else sign * metric
+        metric = state.best_metric if self._saved_metric is None else self._saved_metric
+        own = None if metric is None or not state.best_model_checkpoint else sign * metric
         best = optimizer._ranks.run(lambda: self._best.agree(optimizer._membership.peer, own),
                                     optimizer._model)
         if math.isfinite(best) and best != own:

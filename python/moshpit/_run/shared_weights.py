@@ -2,6 +2,7 @@
 
 import warnings
 import zlib
+from collections.abc import Sequence
 from typing import Optional
 
 import torch
@@ -17,9 +18,11 @@ class SharedWeights:
     """Averaging goes on during a validation. So that a script saves what it has validated, the
     weights of the first open() serve until release()."""
 
-    def __init__(self, model: SteppedModel, ranks: Ranks, membership: Membership) -> None:
+    def __init__(self, model: SteppedModel, ranks: Ranks, membership: Membership,
+                 optimizers: Sequence[torch.optim.Optimizer]) -> None:
         self.is_open = False
         self._model, self._ranks, self._membership = model, ranks, membership
+        self._optimizers = optimizers
         self._parts: Optional[list[Tensor]] = None  # only on rank 0
         self._stash: Optional[Stash] = None
         self._validated: list[int] = []  # the checksums of the parts
@@ -32,7 +35,7 @@ class SharedWeights:
         if not lengths:
             return
         with torch.inference_mode(False):  # the bus keeps the buffers that it allocates
-            self._stash = Stash(model.untracked())
+            self._stash = Stash(model.untracked(), self._optimizers)
             for index, length in enumerate(lengths):
                 flat = (self._parts[index] if self._parts else
                         torch.empty(length, dtype=torch.float32, device="cpu"))
