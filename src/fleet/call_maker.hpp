@@ -31,6 +31,7 @@ struct Enrolment {
   std::uint64_t latest_attended = 0;
   std::map<std::uint32_t, std::uint64_t> latest_turns{};  // the same by fragment
   std::uint64_t knows_call = 0;
+  std::uint64_t merges_until = 0;  // the last step of the period that began with its latest merge
   // While it is sent away to catch up, again and again.
   Time first_refusal{};
   std::uint64_t attended_at_refusal = 0;  // the latest one

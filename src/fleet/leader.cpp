@@ -325,9 +325,8 @@ std::size_t Leader::send_away(const Ruling& ruling, std::span<Enrolment*> member
   std::vector<const Enrolment*> refused;
   for (std::size_t i = 0; i < goes.size(); ++i) {
     Enrolment& one = *attendees[i];
-    // A merge that has begun goes on with the other fragments.
-    const bool is_merging =
-        one.latest_attended == called_ && called_ + most_steps_at_once == repairs_until_;
+    // A merge that has begun goes on with the other fragments, of which some may be equal.
+    const bool is_merging = one.latest_attended == called_ && called_ < one.merges_until;
     if (!goes[i] || is_merging) continue;
     if (one.steps_attended >= one.attended_at_refusal + plan_.fragments) one.refusals = 0;
     if (one.refusals++ == 0) one.first_refusal = now;
@@ -359,7 +358,10 @@ void Leader::close(Time now) {
     if (ruling.repairs && !open_->merges_at && step > repairs_until_) return await_other_side(now);
     attendees = attendees.first(send_away(ruling, members, now));
     if (attendees.size() < ruling.members.size()) ruling = calls_.ruling_for(step, attendees);
-    if (ruling.repairs) repairs_until_ = step + most_steps_at_once;
+    if (ruling.repairs) {
+      repairs_until_ = step + most_steps_at_once;
+      for (Enrolment* one : attendees) one->merges_until = step + plan_.fragments - 1;
+    }
     note_attendance(attendees);
     StepCall call{.step = step,
                   .id = random_.next() | 1U,

@@ -100,6 +100,20 @@ class LeaderOfSides : public LeaderTest {
   bool merges() const { return decode_ruling(call.ruling, call.step).value_or(Ruling()).repairs; }
 };
 
+class LeaderOfFourFragments : public LeaderOfSides {
+ protected:
+  LeaderOfFourFragments() : LeaderOfSides(4) {}
+};
+
+TEST_F(LeaderOfFourFragments, AMergeGoesOnAfterAFragmentThatIsEqual) {
+  ASSERT_TRUE(admits({1}, {1}, false));
+  note.work = 10;
+  note.sketch = Sketch{2};
+  begin(call.step + 1, {0, 1, 2, 3});
+  wait(3s);
+  EXPECT_TRUE(admits({1}, {1}, true));
+}
+
 TEST_F(LeaderOfSides, APeerThatIsOnlyBehindIsMergedUnlessThatLeavesAListenerBehind) {
   EXPECT_FALSE(admits({1}, {0}, true));
   EXPECT_FALSE(merges());
