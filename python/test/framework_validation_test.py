@@ -51,10 +51,6 @@ class Transformers(OptimizerRuns):
                            **{**every(5), "save_steps": 10})
         self.assert_close([result["value"], agree.call_args.args[1]], [4, 3.9])
 
-
-class BestOfAll(OptimizerRuns):
-    """Its name sorts it before the tests that leave threads in this process, because it forks."""
-
     def test_all_machines_load_the_best_model_of_any(self):
         def machine(steps, is_greater):
             return train(folder, 3, output=f"output{steps}", max_steps=60, **every(steps),

@@ -8,6 +8,7 @@
 #include <openssl/params.h>
 
 #include "base/assert.hpp"
+#include "base/openssl_call.hpp"
 
 namespace moshpit {
 namespace {
@@ -26,6 +27,7 @@ struct Free {
 // To make a context ready takes ten times as long as to hash a short message, and threads that do
 // so wait for each other's counts of references. So each thread makes its own once.
 std::unique_ptr<EVP_MD_CTX, Free> ready_for_sha256() {
+  const OpenSslCall call;
   std::unique_ptr<EVP_MD_CTX, Free> context(EVP_MD_CTX_new());
   MOSHPIT_ASSERT(context && EVP_DigestInit_ex(context.get(), EVP_sha256(), nullptr) == 1);
   return context;
@@ -57,6 +59,7 @@ Digest sha256(ByteView bytes) {
 }
 
 Digest hmac_sha256(ByteView key, ByteView bytes) {
+  const OpenSslCall call;
   static thread_local const auto context = ready_for_hmac();
   Digest digest;
   std::size_t size = 0;

@@ -5,10 +5,12 @@
 #include <openssl/evp.h>
 
 #include "base/assert.hpp"
+#include "base/openssl_call.hpp"
 
 namespace moshpit {
 
 RunningSha256::RunningSha256() : context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
+  const OpenSslCall call;
   MOSHPIT_ASSERT(context_ && EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr) == 1);
 }
 

@@ -9,6 +9,7 @@
 #include <openssl/x509.h>
 
 #include "base/assert.hpp"
+#include "base/openssl_call.hpp"
 
 namespace moshpit {
 namespace {
@@ -35,6 +36,7 @@ const unsigned char* raw(ByteView bytes) {
 int no_password(char*, int, int, void*) { return -1; }
 
 Bytes public_bytes(EVP_PKEY* key) {
+  const OpenSslCall call;
   Bytes bytes(public_key_size);
   std::size_t size = bytes.size();
   const int done =
@@ -47,8 +49,14 @@ void wipe(std::string& secret) { OPENSSL_cleanse(secret.data(), secret.size()); 
 
 }  // namespace
 
-void Identity::Release::operator()(evp_pkey_st* key) const { EVP_PKEY_free(key); }
-void Identity::Release::operator()(x509_st* certificate) const { X509_free(certificate); }
+void Identity::Release::operator()(evp_pkey_st* key) const {
+  const OpenSslCall call;
+  EVP_PKEY_free(key);
+}
+void Identity::Release::operator()(x509_st* certificate) const {
+  const OpenSslCall call;
+  X509_free(certificate);
+}
 
 Identity::Identity(Key key)
     : key_(std::move(key)),
@@ -57,6 +65,7 @@ Identity::Identity(Key key)
       id_(peer_id_of(public_key_)) {}
 
 Result<void> Identity::check_system() {
+  const OpenSslCall call;
   const Key signs(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
   const Key agrees(EVP_PKEY_Q_keygen(nullptr, nullptr, "X25519"));
   if (signs && agrees) return {};
@@ -87,6 +96,7 @@ Result<Identity> Identity::load_or_create(const std::filesystem::path& path, Key
 Identity Identity::ephemeral() { return Identity(generate()); }
 
 Identity Identity::from_secret(ByteView secret) {
+  const OpenSslCall call;
   MOSHPIT_ASSERT(secret.size() == secret_size);
   Key key(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, raw(secret), secret.size()));
   MOSHPIT_ASSERT(key);  // fails only without memory
@@ -94,12 +104,14 @@ Identity Identity::from_secret(ByteView secret) {
 }
 
 Identity::Key Identity::generate() {
+  const OpenSslCall call;
   Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
   MOSHPIT_ASSERT(key);  // fails only without memory or without a random source
   return key;
 }
 
 std::string Identity::to_pem(const Key& key) {
+  const OpenSslCall call;
   const Bio bio(BIO_new(BIO_s_secmem()));
   const int done =
       PEM_write_bio_PrivateKey(bio.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr);
@@ -110,6 +122,7 @@ std::string Identity::to_pem(const Key& key) {
 }
 
 Identity::Key Identity::from_pem(const std::string& text) {
+  const OpenSslCall call;
   const Bio bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
   Key key(PEM_read_bio_PrivateKey(bio.get(), nullptr, no_password, nullptr));
   ERR_clear_error();
@@ -120,6 +133,7 @@ Identity::Key Identity::from_pem(const std::string& text) {
 // Nobody reads more of it than the key, so everything else is constant. It is valid for ever:
 // peers' wall clocks are not trusted for anything.
 Identity::Certificate Identity::certify(EVP_PKEY* key) {
+  const OpenSslCall call;
   Certificate certificate(X509_new());
   X509* x509 = certificate.get();
   X509_NAME* name = X509_get_subject_name(x509);
@@ -137,6 +151,7 @@ Identity::Certificate Identity::certify(EVP_PKEY* key) {
 }
 
 Bytes Identity::sign(ByteView message) const {
+  const OpenSslCall call;
   const DigestContext context(EVP_MD_CTX_new());
   Bytes signature(signature_size);
   std::size_t size = signature.size();
@@ -148,6 +163,7 @@ Bytes Identity::sign(ByteView message) const {
 }
 
 bool Identity::verify(ByteView public_key, ByteView message, ByteView signature) const {
+  const OpenSslCall call;
   if (public_key.size() != public_key_size || signature.size() != signature_size) return false;
   const Key key(
       EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, raw(public_key), public_key.size()));

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/openssl_call.hpp"
 #include "net/identity.hpp"
 
 namespace moshpit {
@@ -88,7 +89,10 @@ std::optional<PeerId> id_of(X509* certificate) {
 // OpenSSL's part, and what it finds out.
 struct TlsSession::Handshake {
   struct Release {
-    void operator()(SSL* session) const { SSL_free(session); }
+    void operator()(SSL* session) const {
+      const OpenSslCall call;
+      SSL_free(session);
+    }
   };
 
   Cover cover;
@@ -180,12 +184,15 @@ struct TlsSession::Handshake {
   }
 };
 
-void TlsContext::Release::operator()(ssl_ctx_st* context) const { SSL_CTX_free(context); }
+void TlsContext::Release::operator()(ssl_ctx_st* context) const {
+  const OpenSslCall call;
+  SSL_CTX_free(context);
+}
 
 TlsContext::TlsContext(const Identity& identity, Cover cover, ByteView secret)
-    : context_(SSL_CTX_new(TLS_method())),
-      cover_(cover),
-      pass_key_(Hasher().add(as_bytes("handshake pass")).add(secret).digest()) {
+    : cover_(cover), pass_key_(Hasher().add(as_bytes("handshake pass")).add(secret).digest()) {
+  const OpenSslCall call;
+  context_.reset(SSL_CTX_new(TLS_method()));
   SSL_CTX* context = context_.get();
   MOSHPIT_ASSERT(context);  // fails only without memory
   bool done = SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1;
@@ -222,6 +229,7 @@ TlsContext::TlsContext(const TlsContext& other)
 TlsSession::TlsSession(const TlsContext& context, TlsRole role, std::optional<PeerId> expected,
                        const std::string& joins)
     : cover_(context.cover_), role_(role), handshake_(std::make_unique<Handshake>()) {
+  const OpenSslCall call;
   handshake_->cover = cover_;
   handshake_->expected = expected;
   handshake_->pass_key = context.pass_key_;
@@ -277,6 +285,7 @@ std::size_t TlsSession::read(std::span<std::byte> room) {
 }
 
 void TlsSession::shake_hands() {
+  const OpenSslCall call;
   SSL* ssl = handshake_->ssl.get();
   move_into(SSL_get_rbio(ssl), in_);
   ERR_clear_error();

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/assert.hpp"
+#include "base/openssl_call.hpp"
 
 namespace moshpit {
 namespace {
@@ -60,11 +61,13 @@ Digest expand(const Digest& secret, std::string_view label, std::size_t size) {
 }  // namespace
 
 void RecordKey::Release::operator()(evp_cipher_ctx_st* context) const {
+  const OpenSslCall call;
   EVP_CIPHER_CTX_free(context);
 }
 
 RecordKey::RecordKey(Use use, const evp_cipher_st* cipher, const Digest& secret)
     : context_(EVP_CIPHER_CTX_new()), secret_(secret) {
+  const OpenSslCall call;
   const int seals = use == Use::seal ? 1 : 0;
   const bool done =
       context_ && EVP_CipherInit_ex(context_.get(), cipher, nullptr, nullptr, nullptr, seals) == 1;

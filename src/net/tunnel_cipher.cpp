@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/openssl_call.hpp"
 #include "wire/relay_packet.hpp"
 
 namespace moshpit {
@@ -28,6 +29,7 @@ CurveKey curve_key(decltype(&EVP_PKEY_new_raw_public_key) make, const Digest& by
 }
 
 Digest key_share_of(const Digest& secret) {
+  const OpenSslCall call;
   const CurveKey key = curve_key(EVP_PKEY_new_raw_private_key, secret);
   Octets share{};
   std::size_t size = share.size();
@@ -38,6 +40,7 @@ Digest key_share_of(const Digest& secret) {
 
 // Nothing for a share of low order, with which anybody could compute the result.
 std::optional<Digest> common_secret(const Digest& secret, const Digest& their_share) {
+  const OpenSslCall call;
   const CurveKey own = curve_key(EVP_PKEY_new_raw_private_key, secret);
   const CurveKey theirs = curve_key(EVP_PKEY_new_raw_public_key, their_share);
   const std::unique_ptr<EVP_PKEY_CTX, decltype(&EVP_PKEY_CTX_free)> context(
