@@ -111,6 +111,8 @@ Task<StepOutcome> StepRunner::average_reviewed(StepRequest request) {
   if (keeper_ != nullptr) anchors = keeper_->step_begins(request, admission);
   auto outcome = co_await averager_.step(std::move(request), &admission);
   if (admission.needs_group_again()) {
+    if (keeper_ != nullptr)
+      keeper_->merge_begins(fragment, anchors, outcome.report.rounds.back().members);
     ReplicaMerge merge(network_.loop(), averager_, plan_, fragment, admission);
     const std::uint64_t received = co_await merge.run(anchors);
     bytes_of_weights_ += received;

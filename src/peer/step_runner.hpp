@@ -23,6 +23,8 @@ class StepRunner {
     // Returns the present anchor and the kept ones. None in the closing steps.
     virtual std::vector<StepAnchor> step_begins(const StepRequest& request,
                                                 Admission& admission) = 0;
+    virtual void merge_begins(std::uint32_t fragment, std::span<StepAnchor> anchors,
+                              std::span<const PeerId> members) = 0;
     virtual void step_ended(std::span<const StepAnchor> anchors, const StepReport& report,
                             const Admission& admission, Review& review) = 0;
 

@@ -50,6 +50,10 @@ class AttendanceDriver final : private StepRunner::Keeper {
   };
 
   std::vector<StepAnchor> step_begins(const StepRequest& request, Admission& admission) override;
+  void merge_begins(std::uint32_t fragment, std::span<StepAnchor> anchors,
+                    std::span<const PeerId> members) override {
+    history_.name_holders(fragment, anchors, members);
+  }
   void step_ended(std::span<const StepAnchor> anchors, const StepReport& report,
                   const Admission& admission, Review& review) override;
 

@@ -101,6 +101,18 @@ std::vector<StepAnchor> History::kept(std::uint32_t fragment) const {
   return anchors;
 }
 
+void History::name_holders(std::uint32_t fragment, std::span<StepAnchor> anchors,
+                           std::span<const PeerId> members) const {
+  const Part& part = parts_[fragment];
+  for (StepAnchor& anchor : anchors) {
+    Holders::Set holders = &anchor == anchors.data() ? part.holders : Holders::Set();
+    for (const Kept& one : part.kept) {
+      if (one.anchor.fingerprint == anchor.fingerprint) holders |= one.holders;
+    }
+    for (const PeerId& member : members) anchor.held_by.push_back(holders_.is_in(holders, member));
+  }
+}
+
 void History::step_ended(std::uint32_t fragment, StepAnchor anchor,
                          std::span<const Attendee> others, bool is_spoilt) {
   under_way_.erase(anchor.step);

@@ -27,7 +27,8 @@ struct StepAnchor {
   std::uint64_t fingerprint = 0;
   double work = 0;
   std::uint64_t step = 0;
-  std::uint64_t position = 0;  // the run's optimizer steps
+  std::uint64_t position = 0;   // the run's optimizer steps
+  std::vector<bool> held_by{};  // in a merge, the members that are known to have had it
 };
 
 class History {
@@ -81,6 +82,9 @@ class History {
   AnchorNews step_begins(std::uint32_t fragment, const StepAnchor& present);
   // Newest first. Requires: a step of the fragment has begun since replayed().
   std::vector<StepAnchor> kept(std::uint32_t fragment) const;
+  // Sets `held_by` in the anchors of a step that is under way, of which the present one is first.
+  void name_holders(std::uint32_t fragment, std::span<StepAnchor> anchors,
+                    std::span<const PeerId> members) const;
   // `is_spoilt`: its view lacked a member.
   void step_ended(std::uint32_t fragment, StepAnchor anchor, std::span<const Attendee> others,
                   bool is_spoilt);

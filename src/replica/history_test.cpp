@@ -93,6 +93,27 @@ TEST_F(HistoryTest, AReplayKeepsTheAnchorThatItBeganWithUntilItsHoldersAreBack) 
   EXPECT_EQ(kept(), Fingerprints{3});
 }
 
+// It has taken their results after a pause, and they have kept only the anchor from before that.
+TEST_F(HistoryTest, APeerThatIsOnlyBehindDoesNotWeighWithTheOthersWork) {
+  std::vector<PeerId> ids(4);
+  std::vector<Provenance> members(ids.size());
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    ids[i].bytes[0] = static_cast<std::byte>(i);
+    members[i].sketch = i == 0 ? Sketch{1} : Sketch{2};
+    members[i].work = i == 0 ? 500 : 900;
+    members[i].anchors.kept = {100};
+  }
+  const auto weight = [&] {
+    std::vector<StepAnchor> own{{{}, fingerprint_of(members[0]), 500}, {{}, 100, 100}};
+    anchors.name_holders(0, own, ids);
+    return merge_terms(members, own, 1).value().weight;
+  };
+  step_with({{ids[1], true, true}, {ids[2], true, true}});
+  EXPECT_LT(weight(), 1);
+  step_with({{ids[1], true, true}});
+  EXPECT_EQ(weight(), 400) << "one peer has gone over to them";
+}
+
 TEST(MergeTerms, ASideWeighsItsWorkSinceTheNewestCommonAnchor) {
   std::vector<Provenance> members(3);
   for (Provenance& one : members) {

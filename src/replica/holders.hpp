@@ -32,6 +32,9 @@ class Holders {
   // Returns its number. `attended`: a step, if any.
   std::size_t add(const PeerId& peer, std::uint64_t attended = 0, bool is_relayed = false);
   bool has(const PeerId& peer) const { return all_.contains(peer); }
+  bool is_in(const Set& set, const PeerId& peer) const {
+    return has(peer) && set[all_.at(peer).number];
+  }
   bool lacks_recent_member(std::uint64_t step) const;
   // Returns those that are dead, or could have come for a while and have not.
   Set overdue(const Links& links, std::size_t fragments, Time now);

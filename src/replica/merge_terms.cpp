@@ -48,6 +48,22 @@ std::optional<std::uint64_t> newest_anchor(std::span<const Provenance> members,
   return std::nullopt;
 }
 
+// A side keeps few anchors, so this peer's record of who has had one counts too. That takes most
+// of the side, because single peers may have left the anchor by a download.
+bool is_in_larger_side(std::span<const Provenance> members, const StepAnchor& present,
+                       const StepAnchor& anchor) {
+  int majority = 0;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const std::uint64_t side = fingerprint_of(members[i]);
+    const bool is_larger =
+        std::pair(members[i].work, side) > std::pair(present.work, present.fingerprint);
+    if (side == present.fingerprint || !is_larger) continue;
+    if (has_anchor(members[i], anchor.fingerprint)) return true;
+    majority += i < anchor.held_by.size() && anchor.held_by[i] ? 1 : -1;
+  }
+  return majority > 0;
+}
+
 }  // namespace
 
 // A side weighs as much as it has trained since. Its members share that weight. Work that two
@@ -68,14 +84,8 @@ std::optional<MergeTerms> merge_terms(std::span<const Provenance> members,
   const auto side = std::ranges::count_if(members, [&](const Provenance& one) {
     return fingerprint_of(one) == present.fingerprint && has_anchor(one, *common);
   });
-  const auto is_in_larger_side = [&](const StepAnchor& anchor) {
-    return std::ranges::any_of(members, [&](const Provenance& one) {
-      return std::pair(one.work, fingerprint_of(one)) >
-                 std::pair(present.work, present.fingerprint) &&
-             fingerprint_of(one) != present.fingerprint && has_anchor(one, anchor.fingerprint);
-    });
-  };
-  const auto since = std::find_if(own.begin(), base, is_in_larger_side);
+  const auto since = std::find_if(own.begin(), base,
+                                  std::bind_front(is_in_larger_side, members, std::cref(present)));
   const double work = std::max(present.work - since->work, least_work);
   // Whoever lacks the base, or is still at it, cannot tell its age.
   const bool is_long = !have_all || base == own.begin() ||
