@@ -38,6 +38,7 @@ void OwnChange::step_ended(Values anchor, Packed taken, Merge merge, const Packe
     base_ = anchor;
   }
   merges_ = {merges_.pull + merge.pull, merges_.lead + merge.lead};
+  latest_lead_ = merge.lead > 0 ? TakenWork{mean, -merge.lead} : TakenWork();
   ++means_;
   move_anchor(std::move(anchor));
 }
@@ -93,9 +94,11 @@ Pass OwnChange::begin_pass(const PassOrder& order) {
   pass.under_way = under_way_;
   pass.rounding_seed = roundings_.next();
   pass.drift = drift_order(order);
-  // A jump cannot be told from the means beside it, so those are taken plainly.
+  // A jump cannot be told from the means beside it, so those are taken plainly. The lead is added
+  // apart from them, or each merge would cost the fleet its momentum.
   if (has_jumped_ || means_ == 0) {
     for (TakenWork& one : pass.taken) one.pull = 1;
+    if (!latest_lead_.work.empty()) pass.taken.push_back(latest_lead_);
     return pass;
   }
   double pulls = 0;  // of the means that have taken work
@@ -118,6 +121,7 @@ void OwnChange::end_pass(const PassOrder& order, PassResult result) {
   taken_.clear();
   kept_means_.clear();
   merges_ = {0, 0};
+  latest_lead_ = {};
   means_ = 0;
   has_jumped_ = is_discarded_ = false;
   if (order.kind == PassOrder::Kind::apply) return;

@@ -103,7 +103,8 @@ class OwnChange {
   Drift drift_;
   // Of the means that the weights lack.
   std::vector<TakenWork> taken_;
-  Merge merges_{0, 0};  // their sum
+  Merge merges_{0, 0};     // their sum
+  TakenWork latest_lead_;  // the latest one, with its lead as a negative pull
   std::size_t means_ = 0;
   std::vector<Packed> kept_means_;
   bool device_has_anchor_ = false;

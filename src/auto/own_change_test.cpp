@@ -84,6 +84,19 @@ TEST_F(OwnChangeTest, WorkThatIsUnderWayIsNotPackedAgain) {
   EXPECT_LT(distance_between(anchor, weights), 0.45 * norm_of(weights));
 }
 
+TEST_F(OwnChangeTest, AMeanKeepsItsLeadBesideAMerge) {
+  std::ranges::fill(weights, 1);
+  pass_over(change, WeightMemory::of_floats({weights}), {PassOrder::Kind::pack, Codec::int8});
+  const PackedWork work = change.take_work().value();
+  change.anchor_jumped(std::vector(size, 10.0F));
+  change.step_ended(std::vector(size, 11.0F), work.change, {0.5, 0.75}, work.change);
+  pass(PassOrder::Kind::apply);
+  EXPECT_NEAR(weights[0], 11.75, 0.05);
+  change.anchor_jumped(std::vector(size, 21.0F));
+  pass(PassOrder::Kind::apply);
+  EXPECT_NEAR(weights[0], 21.75, 0.05);
+}
+
 TEST_F(OwnChangeTest, AFailedStepLosesNothing) {
   train(1);
   const std::vector<float> trained = weights;

@@ -101,6 +101,7 @@ TEST_F(HistoryTest, APeerThatIsOnlyBehindDoesNotWeighWithTheOthersWork) {
     ids[i].bytes[0] = static_cast<std::byte>(i);
     members[i].sketch = i == 0 ? Sketch{1} : Sketch{2};
     members[i].work = i == 0 ? 500 : 900;
+    members[i].tempo = Tempo();
     members[i].anchors.kept = {100};
   }
   const auto weight = [&] {
