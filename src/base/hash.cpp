@@ -8,7 +8,7 @@
 #include <openssl/params.h>
 
 #include "base/assert.hpp"
-#include "base/openssl_call.hpp"
+#include "base/running_sha256.hpp"
 
 namespace moshpit {
 namespace {
@@ -27,9 +27,8 @@ struct Free {
 // To make a context ready takes ten times as long as to hash a short message, and threads that do
 // so wait for each other's counts of references. So each thread makes its own once.
 std::unique_ptr<EVP_MD_CTX, Free> ready_for_sha256() {
-  const OpenSslCall call;
   std::unique_ptr<EVP_MD_CTX, Free> context(EVP_MD_CTX_new());
-  MOSHPIT_ASSERT(context && EVP_DigestInit_ex(context.get(), EVP_sha256(), nullptr) == 1);
+  MOSHPIT_ASSERT(context && EVP_DigestInit_ex(context.get(), sha256_algorithm(), nullptr) == 1);
   return context;
 }
 
@@ -40,7 +39,7 @@ std::unique_ptr<EVP_MAC_CTX, Free> ready_for_hmac() {
   char digest[] = "SHA256";
   const OSSL_PARAM parameters[] = {OSSL_PARAM_construct_utf8_string("digest", digest, 0),
                                    OSSL_PARAM_construct_end()};
-  MOSHPIT_ASSERT(context && EVP_MAC_CTX_set_params(context.get(), parameters) == 1);
+  MOSHPIT_ASSERT(context && EVP_MAC_init(context.get(), raw({}), 0, parameters) == 1);
   return context;
 }
 
@@ -59,8 +58,8 @@ Digest sha256(ByteView bytes) {
 }
 
 Digest hmac_sha256(ByteView key, ByteView bytes) {
-  const OpenSslCall call;
-  static thread_local const auto context = ready_for_hmac();
+  static const EVP_MAC_CTX* const original = ready_for_hmac().release();  // a copy needs no lookup
+  static thread_local const std::unique_ptr<EVP_MAC_CTX, Free> context(EVP_MAC_CTX_dup(original));
   Digest digest;
   std::size_t size = 0;
   const bool done = EVP_MAC_init(context.get(), raw(key), key.size(), nullptr) == 1 &&

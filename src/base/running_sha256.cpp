@@ -5,13 +5,16 @@
 #include <openssl/evp.h>
 
 #include "base/assert.hpp"
-#include "base/openssl_call.hpp"
 
 namespace moshpit {
 
+const evp_md_st* sha256_algorithm() {
+  static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  return algorithm;
+}
+
 RunningSha256::RunningSha256() : context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
-  const OpenSslCall call;
-  MOSHPIT_ASSERT(context_ && EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr) == 1);
+  MOSHPIT_ASSERT(context_ && EVP_DigestInit_ex(context_.get(), sha256_algorithm(), nullptr) == 1);
 }
 
 void RunningSha256::add(ByteView bytes) {

@@ -7,8 +7,12 @@
 #include "base/hash.hpp"
 
 struct evp_md_ctx_st;
+struct evp_md_st;
 
 namespace moshpit {
+
+// Looked up once. A lookup takes one of OpenSSL's global locks, which a fork could leave held.
+const evp_md_st* sha256_algorithm();
 
 class RunningSha256 {
  public:

@@ -9,7 +9,7 @@
 #include <openssl/x509.h>
 
 #include "base/assert.hpp"
-#include "base/openssl_call.hpp"
+#include "net/openssl_call.hpp"
 
 namespace moshpit {
 namespace {

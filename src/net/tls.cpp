@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "base/openssl_call.hpp"
 #include "net/identity.hpp"
+#include "net/openssl_call.hpp"
 
 namespace moshpit {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/assert.hpp"
-#include "base/openssl_call.hpp"
+#include "net/openssl_call.hpp"
 
 namespace moshpit {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
-#include "base/openssl_call.hpp"
+#include "net/openssl_call.hpp"
 #include "wire/relay_packet.hpp"
 
 namespace moshpit {

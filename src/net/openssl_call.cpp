@@ -1,7 +1,6 @@
-#include "base/openssl_call.hpp"
+#include "net/openssl_call.hpp"
 
 #include <atomic>
-#include <chrono>
 #include <mutex>
 #include <openssl/crypto.h>
 #include <pthread.h>
@@ -27,7 +26,7 @@ int& nesting() {
 
 void close_entrance() {
   callers().entrance.lock();
-  while (callers().inside > 0) std::this_thread::sleep_for(std::chrono::microseconds(50));
+  while (callers().inside > 0) std::this_thread::yield();
 }
 
 void open_entrance() { callers().entrance.unlock(); }
