@@ -63,15 +63,18 @@ double LinkGauge::share_to_send() const {
   return std::clamp(std::max(2 * speed_, harmless_share_), least_share_to_send, 1.0);
 }
 
-// A link that falls behind with the results makes its member miss every call.
+// A link that falls behind with the results makes its member miss every call. So does the backlog of
+// an outage, but that shrinks.
 void LinkGauge::listened(const Step& step, Time called) {
   const double usual = step.usual.round;
   const bool is_late =
       usual > 0 && step.own.round > std::max(slowest_downlink * usual, usual + lateness_in(step));
-  if (late_listenings_ == 0) late_since_ = called;
+  if (late_listenings_ == 0) late_ = {called, HUGE_VALF};
+  if (called > late_.first_call + longest_burst) late_ = {called, late_.longest};
+  late_.longest = std::max(late_.longest, step.own.round);
   late_listenings_ = is_late ? late_listenings_ + 1 : 0;
   sets_the_pace_ =
-      sets_the_pace_ || (late_listenings_ >= many_steps && called > late_since_ + longest_burst);
+      sets_the_pace_ || (late_listenings_ >= many_steps && step.own.round >= late_.longest_before);
 }
 
 void LinkGauge::step_ended(const Step& step) {

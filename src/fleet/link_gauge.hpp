@@ -60,7 +60,13 @@ class LinkGauge {
   std::size_t steps_judged_ = 0;
   std::size_t steps_untimed_ = 0;    // in a row
   std::size_t late_listenings_ = 0;  // in a row
-  Time late_since_{};                // the call of the first of those
+  // Those fall into spans of a few seconds.
+  struct LateSpan {
+    Time first_call{};
+    float longest_before = 0;  // round in the previous span
+    float longest = 0;
+  };
+  LateSpan late_;
   bool sets_the_pace_ = false;
 };
 

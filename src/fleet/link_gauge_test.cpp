@@ -67,6 +67,19 @@ TEST(LinkGauge, TheBacklogOfAFreezeIsNoSlowLink) {
   EXPECT_FALSE(gauge.sets_the_pace());
 }
 
+TEST(LinkGauge, ABacklogIsNoSlowLinkWhileItShrinks) {
+  LinkGauge gauge;
+  Time now{};
+  const auto listen = [&](float late) {
+    now += std::chrono::milliseconds(200);
+    gauge.listened({.own = {0, late}, .usual = {0.02F, 0.02F}}, now);
+  };
+  for (int i = 30; i > 0; --i) listen(0.5F + 0.05F * static_cast<float>(i + 3 * (i % 3)));
+  EXPECT_FALSE(gauge.sets_the_pace());
+  for (int i = 0; i < 25; ++i) listen(0.5F);
+  EXPECT_TRUE(gauge.sets_the_pace());
+}
+
 TEST(LinkGauge, OneLuckyStepDoesNotShortenThePeriod) {
   LinkGauge gauge;
   measure(gauge, 16, 0.3F, 0.3F);
