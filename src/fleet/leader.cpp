@@ -316,7 +316,10 @@ std::size_t Leader::put_attendees_first(std::vector<Enrolment*>& members) const 
 // They become listeners, whose step fails. Returns the number of attendees that are left.
 std::size_t Leader::send_away(const Ruling& ruling, std::span<Enrolment*> members, Time now) {
   const auto attendees = members.first(ruling.members.size());
-  const std::vector<bool> goes = not_worth_a_merge(ruling, members.size() > attendees.size());
+  for (const Enrolment* one : attendees) sent_away_.erase(one->contact.id);
+  std::erase_if(sent_away_, [now](const auto& one) { return now > one.second + longest_refusal; });
+  const std::vector<bool> goes =
+      not_worth_a_merge(ruling, members.size() > attendees.size() || !sent_away_.empty());
   bool keeps_a_host = false;
   for (std::size_t i = 0; i < goes.size(); ++i)
     keeps_a_host = keeps_a_host || (!goes[i] && attendees[i]->contact.is_host());
@@ -335,6 +338,7 @@ std::size_t Leader::send_away(const Ruling& ruling, std::span<Enrolment*> member
     one.is_awaited = false;
     letters_.push_back({{one.contact.id}, Signal{Signal::Kind::refuses, open_->step}});
     refused.push_back(&one);
+    sent_away_[one.contact.id] = now;
   }
   // NOLINTNEXTLINE(bugprone-nondeterministic-pointer-iteration-order): it keeps their order
   std::stable_partition(attendees.begin(), attendees.end(), [&](const Enrolment* one) {

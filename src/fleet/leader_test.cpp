@@ -121,6 +121,15 @@ TEST_F(LeaderOfSides, APeerThatIsOnlyBehindIsMergedUnlessThatLeavesAListenerBehi
   EXPECT_TRUE(merges());
 }
 
+TEST_F(LeaderOfSides, NoMergeCutsTheLogOfAPeerThatWasSentAwayToReplayIt) {
+  ASSERT_FALSE(admits({1}, {0}, true));
+  leader->remove(peers[2].id, false, now);
+  peers[2].id.bytes[1] = std::byte{1};  // another machine of its site
+  EXPECT_FALSE(admits({1}, {0}, false));
+  wait(20s);
+  EXPECT_TRUE(admits({1}, {0}, false)) << "the first one may be dead";
+}
+
 TEST_F(LeaderOfSides, APeerWithWorkOfItsOwnIsAlwaysMerged) {
   EXPECT_TRUE(admits({3}, {1}, true));
   EXPECT_TRUE(merges());
