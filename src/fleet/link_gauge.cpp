@@ -63,8 +63,8 @@ double LinkGauge::share_to_send() const {
   return std::clamp(std::max(2 * speed_, harmless_share_), least_share_to_send, 1.0);
 }
 
-// A link that falls behind with the results makes its member miss every call. So does the backlog of
-// an outage, but that shrinks.
+// A link that falls behind with the results makes its member miss every call. So does the backlog
+// of an outage, but that shrinks.
 void LinkGauge::listened(const Step& step, Time called) {
   const double usual = step.usual.round;
   const bool is_late =
