@@ -106,8 +106,8 @@ class Leader {
   Time all_sealed_at_{};
   std::deque<Seal> seals_;
   std::vector<PeerId> lost_;
-  std::map<PeerId, Time>
-      sent_away_;  // and not back yet. A merge would cut the log that they replay.
+  // Refused peers that have not returned yet. A merge would cut the log that they replay.
+  std::map<PeerId, Time> sent_away_;
   Letters letters_;
 };
 

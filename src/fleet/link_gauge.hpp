@@ -60,10 +60,10 @@ class LinkGauge {
   std::size_t steps_judged_ = 0;
   std::size_t steps_untimed_ = 0;    // in a row
   std::size_t late_listenings_ = 0;  // in a row
-  // Those fall into spans of a few seconds.
+  // Late rounds are compared in spans of a few seconds, to see whether the backlog shrinks.
   struct LateSpan {
     Time first_call{};
-    float longest_before = 0;  // round in the previous span
+    float longest_before = 0;  // the longest round of the previous span
     float longest = 0;
   };
   LateSpan late_;
