@@ -51,6 +51,8 @@ class Volunteers {
   void cut_off(std::size_t home, Duration duration);
   // Runs for so long, and returns the period of the median home in seconds.
   double measure_period(Duration duration);
+  // In that time, between two averages of one fragment at the first home.
+  double longest_wait() const;
 
  private:
   struct Home;
@@ -68,14 +70,15 @@ struct Volunteers::Home final : Study {
   Duration takes() override { return from_seconds(seconds(local_step) + 0.05 * random.unit()); }
   double work() override { return 8; }
   void settled(const StepReport& report, Duration /*took*/) override {
-    if (!report.rounds.empty() && report.rounds[0].view.count() > 1) ++averages;
+    if (!report.rounds.empty() && report.rounds[0].view.count() > 1)
+      averages.push_back(report.rounds[0].ended);
   }
 
   Random random;
   StandInModel model;
   Duration local_step;
   std::uint32_t fragments = 0;
-  double averages = 0;
+  std::vector<Time> averages;
 };
 
 Volunteers::Volunteers(std::uint64_t seed)
@@ -123,14 +126,24 @@ void Volunteers::cut_off(std::size_t home, Duration duration) {
 }
 
 double Volunteers::measure_period(Duration duration) {
-  for (const auto& home : homes_) home->averages = 0;
+  for (const auto& home : homes_) home->averages.clear();
   run_for(duration);
   std::vector<double> periods;
   periods.reserve(homes_.size());
-  for (const auto& home : homes_)
-    periods.push_back(seconds(duration) * home->fragments / std::max(1.0, home->averages));
+  for (const auto& home : homes_) {
+    const auto averages = static_cast<double>(home->averages.size());
+    periods.push_back(seconds(duration) * home->fragments / std::max(1.0, averages));
+  }
   std::ranges::sort(periods);
   return periods[periods.size() / 2];
+}
+
+double Volunteers::longest_wait() const {
+  const Home& home = *homes_.front();
+  Duration longest{0};
+  for (std::size_t i = home.fragments; i < home.averages.size(); ++i)
+    longest = std::max(longest, home.averages[i] - home.averages[i - home.fragments]);
+  return seconds(longest);
 }
 
 void add_homes(Volunteers& homes, int count) {
@@ -154,6 +167,15 @@ TEST(Volunteers, AnOutageAmongNewcomersStartsNoChainOfMerges) {
   homes.cut_off(1, 10s);
   add_homes(homes, 4);
   EXPECT_LT(homes.measure_period(20s), 3);
+}
+
+TEST(Volunteers, ManyHomesDoNotWaitForOneThatReturns) {
+  Volunteers homes(1);
+  add_homes(homes, 12);
+  homes.run_for(15s);
+  homes.cut_off(9, 12s);
+  EXPECT_LT(homes.measure_period(45s), 3);
+  EXPECT_LT(homes.longest_wait(), 5);
 }
 
 }  // namespace

@@ -238,7 +238,8 @@ void AttendanceDriver::stand_aside() {
 void AttendanceDriver::begin_replay(const StepRequest& request) {
   const auto tempo = request.submission ? request.submission->provenance.tempo : std::nullopt;
   Replay::Start start{history_.base(), attendance_.footing().work(), tempo ? tempo->position : 0,
-                      !averager_.fleet().take_refusal() && history_.keeps_any()};
+                      !averager_.fleet().take_refusal() && history_.keeps_any(),
+                      attendance_.footing().members()};
   replayer_.emplace(network_, layout_, std::move(start),
                     [this] { return sites_.proximity().likely_neighbors(); });
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -23,6 +24,7 @@ class Footing {
                            std::ranges::none_of(report.rounds, has_lost_it);
     step_ = std::max(step_, report.step);
     if (is_common) common_step_ = std::max(common_step_, report.step);
+    if (is_common) members_ = report.rounds.back().members.size();
     if (!is_common) apart_from_ = std::min(report.step, apart_from_.value_or(report.step));
     if (apart_from_ < common_step_) apart_from_.reset();
     return is_common;
@@ -39,12 +41,15 @@ class Footing {
   // The first of the steps that this peer has made without most members.
   std::optional<std::uint64_t> apart_from() const { return apart_from_; }
   double work() const { return work_; }
+  // Of the latest common step.
+  std::size_t members() const { return members_; }
 
  private:
   std::uint64_t step_ = 0;
   std::uint64_t common_step_ = 0;
   std::optional<std::uint64_t> apart_from_;
   double work_ = 0;
+  std::size_t members_ = 0;
 };
 
 }  // namespace moshpit

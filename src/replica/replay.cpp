@@ -29,6 +29,9 @@ constexpr std::uint64_t most_states_received = 6;
 constexpr Duration longest_wait_in_crowd = std::chrono::seconds(5);
 // Of the members' optimizer steps. A peer that has made fewer was frozen, or adds little.
 constexpr double share_worth_merging = 0.2;
+// A merge stops the averages of all members. With more of them, one machine's work adds less to it,
+// and outages are more frequent.
+constexpr std::size_t most_members_stopped_for_one = 10;
 
 double sum_of(const std::vector<double>& work) {
   return std::accumulate(work.begin(), work.end(), 0.0);
@@ -51,6 +54,7 @@ bool Replay::is_better_merged(const ReplicaHead& head) const {
   if (!(began_ ? can_merge_ : start_.can_merge && head.can_merge)) return false;
   if (head.fingerprints.empty() || head.fingerprints != fingerprints_of(base)) return true;
   if (began_ || head.step <= base.step + near_periods * layout_.plan().fragments) return false;
+  if (start_.members > most_members_stopped_for_one) return false;
   const auto since_base = [&](std::uint64_t position) {
     return static_cast<double>(position - std::min(position, base.position));
   };

@@ -23,6 +23,7 @@ class Replay {
     double work = 0;  // of this peer's state; a donor has as much, and more than the base
     std::uint64_t position = 0;  // this peer's, which its own steps have raised since the base
     bool can_merge = false;      // it knows of peers that have had its anchors
+    std::size_t members = 0;     // that had the base, with this peer
   };
 
   Replay(const ReplicaLayout& layout, Start start);

@@ -10,6 +10,9 @@ namespace {
 
 constexpr std::size_t most_members_asked = 8;
 constexpr Duration between_polls = std::chrono::milliseconds(40);
+// If nobody answers in time, the questions may wait in this peer's uplink, as behind the handshakes
+// after an outage. Giving up would make all members stop for a merge.
+constexpr Duration time_for_own_queue = std::chrono::seconds(3);
 // A dead peer is found out by its link.
 constexpr Duration longest_answer = std::chrono::minutes(10);
 
@@ -51,7 +54,12 @@ Task<bool> Replayer::find_donor() {
   }
   look_at_site();
   unheard_ = polled_;
-  while (!replay_.has_donor() && !unheard_.empty() && loop.now() < deadline) co_await await_news();
+  const std::size_t asked = unheard_.size();
+  while (!replay_.has_donor() && !unheard_.empty()) {
+    const bool are_all_late = unheard_.size() == asked;
+    if (loop.now() >= deadline + (are_all_late ? time_for_own_queue : Duration{0})) break;
+    co_await await_news();
+  }
   co_return replay_.has_donor();
 }
 
