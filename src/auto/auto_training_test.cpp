@@ -137,7 +137,7 @@ TEST_F(TrainingWithAPartner, TheWaitForTheLastWorkCoversPackingIt) {
 
 // Another peer may still begin the step early, and old work would be all that this one gives.
 TEST_F(TrainingWithAPartner, PackedWorkStaysFreshWhenItsTurnIsPutOff) {
-  train();
+  for (int step = 0; step < 10; ++step) train();
   StepOutcome outcome = outcome_of(training.begin({}), true);
   train();
   Review review = *outcome.review;

@@ -30,8 +30,19 @@ void OwnChange::step_failed() {
   if (!sent.empty() && !waiting_) waiting_ = PackedWork{std::move(sent), {}, norm_};
 }
 
+// The same for single chunks. Their norm is not known.
+void OwnChange::wait_with_rest_of(const Packed& taken) {
+  const auto is_missing = [](const PackedChunk& chunk) { return chunk.bytes.view().empty(); };
+  if (waiting_ || under_way_.empty() || std::ranges::none_of(taken.chunks, is_missing)) return;
+  Packed rest = packed_zeros(chunks_, under_way_.chunks[0].codec);
+  for (std::size_t i = 0; i < rest.chunks.size(); ++i) {
+    if (is_missing(taken.chunks[i])) rest.chunks[i] = under_way_.chunks[i];
+  }
+  waiting_ = PackedWork{.change = std::move(rest), .is_partial = true};
+}
+
 void OwnChange::step_ended(Values anchor, Packed taken, Merge merge, const Packed& mean) {
-  if (taken.empty()) step_failed();
+  taken.empty() ? step_failed() : wait_with_rest_of(taken);
   if (!std::exchange(under_way_, {}).empty()) taken_.push_back({std::move(taken), merge.pull});
   if (!mean.empty() && kept_means_.size() < most_kept_means && base_.data() == anchor_.data()) {
     kept_means_.push_back(mean);

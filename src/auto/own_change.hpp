@@ -90,6 +90,7 @@ class OwnChange {
   void device_got_anchor() { device_has_anchor_ = true; }
 
  private:
+  void wait_with_rest_of(const Packed& taken);
   void move_anchor(Values anchor);
   DriftOrder drift_order(const PassOrder& order) const;
 

@@ -108,6 +108,21 @@ TEST_F(OwnChangeTest, AFailedStepLosesNothing) {
   EXPECT_LT(distance_between(weights, trained), 1e-3);
 }
 
+// A change of zero would take back the peers that have packed the chunk again.
+TEST_F(OwnChangeTest, AChunkThatFailedIsInTheNextTurnWithoutAnotherPass) {
+  ASSERT_GT(shapes.size(), 1U);
+  train(1);
+  const Packed sent = send().change;
+  Packed taken = sent;
+  taken.chunks[0] = {};
+  change.step_ended(anchor, taken, {});
+  EXPECT_FALSE(change.has_work_in(Codec::int1));
+  const PackedWork next = change.take_work().value();
+  EXPECT_TRUE(std::ranges::equal(next.change.chunks[0].bytes.view(), sent.chunks[0].bytes.view()));
+  average(next);
+  EXPECT_EQ(norm_of(std::span(anchor).subspan(shapes[0].elements)), 0);
+}
+
 TEST_F(OwnChangeTest, TheLeadFollowsTheMeanAndIsNoFreshWork) {
   train(1);
   std::vector<float> expected = weights;

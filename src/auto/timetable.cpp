@@ -50,7 +50,8 @@ void Timetable::end() {
 }
 
 // Packing late keeps a change fresh, but another peer may begin its step a little early. A fragment
-// that has missed its turn is packed at once, so that it cannot miss them all.
+// with twice the steps of its last turn is packed at once: that turn was empty, or the averages have
+// stalled and the expected times are wrong.
 FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
   // Work for the last average is packed early only by a peer that may be too late for it.
   const bool is_punctual = !is_outside && meter_.longest_local_step() < wait_for_batch();
@@ -63,7 +64,8 @@ FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
     const std::uint32_t fragment = (latest_fragment_ + ahead) % plan_.fragments;
     const OwnChange& change = changes_[fragment];
     start = std::max({start, now, earliest_turn(fragment)});
-    const bool is_expected = turns_[fragment].steps == 0 || change.steps_waiting() > 0;
+    const bool is_expected =
+        change.steps_ahead() > 2 * turns_[fragment].steps || change.steps_waiting() > 0;
     const bool is_near = is_outside ? ahead == 1 : start <= horizon || is_expected;
     // While a step is late or put off, its fragment is packed again, ever less often.
     due[fragment] = is_near && 3 * change.steps_ahead() > change.steps_waiting();

@@ -1,0 +1,40 @@
+#include "auto/timetable.hpp"
+
+#include <gtest/gtest.h>
+#include <memory>
+
+namespace moshpit {
+namespace {
+
+using namespace std::chrono_literals;
+
+// After a stall the expected times are far too long, and other peers begin the turn early.
+TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
+  RunPlan plan;
+  plan.mode = TrainingMode::automatic;
+  plan.fragments = 1;
+  plan.overlap = 100;
+  std::vector changes{OwnChange({}, {}, {})};
+  Timetable timetable(plan, changes, 0);
+  const auto train = [&](int steps) {
+    for (int i = 0; i < steps; ++i) changes[0].local_step_ended();
+  };
+  train(5);
+  changes[0].end_pass({PassOrder::Kind::pack}, {});
+  timetable.turn_begins(0, {});
+  changes[0].take_work();
+  Review review;
+  review.provenance.tempo.emplace().costs = {.sending = 60, .has_company = true};
+  StepOutcome outcome;
+  outcome.report.rounds.resize(1);
+  outcome.review = std::make_shared<const Review>(review);
+  timetable.turn_ended(outcome, 0s);
+
+  train(6);
+  EXPECT_TRUE(timetable.fragments_due(Time{} + 1s, false).none());
+  train(6);
+  EXPECT_TRUE(timetable.fragments_due(Time{} + 2s, false)[0]);
+}
+
+}  // namespace
+}  // namespace moshpit
