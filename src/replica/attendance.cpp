@@ -83,6 +83,8 @@ Attendance::Duties Attendance::step_ended(const StepReport& report, bool differs
   const bool is_common = footing_.step_ended(report) && !differs;
   trusts_answers_until_ = {};
   unproven_ = is_common ? std::max(unproven_, 1U) - 1 : fragments_;
+  if (!is_common) unproven_from_ = std::min(report.step, unproven_from_.value_or(report.step));
+  if (unproven_ == 0) unproven_from_.reset();
   return {.shares_result = is_common,
           .serves = unproven_ == 0 && !must_stay(moment.now) && !moment.has_slow_link,
           .keeps_follower = footing_.steps_apart() <= fragments_};
@@ -124,6 +126,7 @@ Attendance::Actions Attendance::end_with_state(Next next, const Moment& moment) 
   detour_ = {.phase = Phase::brought_state};
   footing_ = {};
   unproven_ = 0;
+  unproven_from_.reset();
   return {next};
 }
 

@@ -38,6 +38,8 @@ class Attendance {
 
   State state() const { return state_; }
   const Footing& footing() const { return footing_; }
+  // The first step whose replica may not have been the members'. Nothing while it is proven.
+  std::optional<std::uint64_t> unproven_from() const { return unproven_from_; }
 
   // --- the way of a step ---
 
@@ -169,6 +171,7 @@ class Attendance {
   State state_ = State::member;
   Detour detour_;
   Footing footing_;
+  std::optional<std::uint64_t> unproven_from_;
   std::uint32_t under_way_ = 0;  // steps, in the rounds or on a detour
   std::uint32_t unproven_ = 0;   // fragments that no group has compared since a step went wrong
   Time stays_until_{};           // in the rounds, because there was no other way

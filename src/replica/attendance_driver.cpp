@@ -70,8 +70,7 @@ bool AttendanceDriver::is_site_worth(double period_in_steps) const {
 
 void AttendanceDriver::note(const RunState& replica) {
   if (!is_replica(layout_.plan(), replica)) return;
-  if (attendance_.note(replica, moment()))
-    history_.note(replica, attendance_.footing().apart_from());
+  if (attendance_.note(replica, moment())) history_.note(replica, attendance_.unproven_from());
 }
 
 bool AttendanceDriver::expects_late_peer() const {
@@ -222,10 +221,9 @@ Review AttendanceDriver::conclude(std::optional<RunState> state) {
 void AttendanceDriver::stop_serving() {
   server_.dismiss_follower();
   history_.forget_replica();
-  history_.set_base({});
+  if (!replayer_) history_.set_base({});  // History::replayed() needs it
 }
 
-// The replay or the follower has taken what it needs of the base.
 void AttendanceDriver::stand_aside() {
   stop_serving();
   averager_.fleet().withdraw();

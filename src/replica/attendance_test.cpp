@@ -156,6 +156,16 @@ TEST_F(Attending, OnlyAProvenReplicaIsServed) {
   EXPECT_TRUE(make_step(4).serves);  // both fragments have been compared
 }
 
+// A replay from that step would have to download the fragments that it did not compare.
+TEST_F(Attending, OneCommonStepGivesNoNewBase) {
+  make_step(2, 1);
+  ask_in_vain(3);
+  end_step(3);
+  EXPECT_EQ(peer.unproven_from(), 2U);
+  make_step(4);
+  EXPECT_EQ(peer.unproven_from(), std::nullopt);
+}
+
 TEST_F(Attending, ASponsorThatIsApartForAPeriodDismissesItsFollower) {
   EXPECT_TRUE(make_step(2, 1).keeps_follower);
   for (const std::uint64_t step : {3U, 4U}) {

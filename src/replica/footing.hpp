@@ -38,8 +38,6 @@ class Footing {
   // Whether the members may have made steps before this one that the replica lacks.
   bool is_in_doubt(std::uint64_t step) const { return apart_from_ || step > step_ + 1; }
   std::uint64_t steps_apart() const { return apart_from_ ? step_ + 1 - *apart_from_ : 0; }
-  // The first of the steps that this peer has made without most members.
-  std::optional<std::uint64_t> apart_from() const { return apart_from_; }
   double work() const { return work_; }
   // Of the latest common step.
   std::size_t members() const { return members_; }
@@ -47,7 +45,7 @@ class Footing {
  private:
   std::uint64_t step_ = 0;
   std::uint64_t common_step_ = 0;
-  std::optional<std::uint64_t> apart_from_;
+  std::optional<std::uint64_t> apart_from_;  // the first step without most members
   double work_ = 0;
   std::size_t members_ = 0;
 };

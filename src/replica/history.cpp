@@ -27,9 +27,9 @@ History::History(const RunPlan& plan)
 
 // --- replicas ---
 
-void History::note(RunState replica, std::optional<std::uint64_t> apart_from) {
-  if (!apart_from || replica.step < *apart_from) base_ = replica;
-  if (apart_from && replica.step >= *apart_from + steps_of_a_base) base_ = {};
+void History::note(RunState replica, std::optional<std::uint64_t> unproven_from) {
+  if (!unproven_from || replica.step < *unproven_from) base_ = replica;
+  if (unproven_from && replica.step >= *unproven_from + steps_of_a_base) base_ = {};
   if (!has_replica()) forget_results_until(replica.step);
   replica_ = std::move(replica);
   fingerprints_[replica_.step] = fingerprints_of(replica_);

@@ -37,8 +37,8 @@ class History {
 
   // --- replicas ---
 
-  // `apart_from`: as in Footing. Requires: is_replica(), and that all its steps have been told.
-  void note(RunState replica, std::optional<std::uint64_t> apart_from);
+  // `unproven_from`: as in Attendance. Requires: is_replica(), and all its steps have been told.
+  void note(RunState replica, std::optional<std::uint64_t> unproven_from);
   bool has_replica() const { return !replica_.more.empty(); }
   const RunState& replica() const { return replica_; }
   // The last replica that was probably the members' too, or nothing. A replay begins from it.

@@ -74,6 +74,7 @@ void Replay::hear(const PeerId& peer, std::optional<ReplicaHead> head, Time now)
     *began_ +=
         now - std::ranges::max_element(heard_, {}, &decltype(heard_)::value_type::second)->second;
   }
+  compare_base(*head);
   donors_[peer] = {head->step - std::min(head->step, head->logged_steps), head->step};
   heard_[peer] = now;
   crowds_ += std::max(head->fetching, 1U);
@@ -104,8 +105,16 @@ void Replay::begin(const ReplicaHead& head, Time now) {
   began_ = now;
   can_merge_ = start_.can_merge && head.can_merge;
   values_ = SharedDraft(layout_.elements());
+  if (start_.members > 0 && !start_.base.more.empty()) seeks_log_until_ = now + least_trial / 2;
+}
+
+// A donor that has just caught up itself lacks the older results, and may be the first to answer.
+void Replay::compare_base(const ReplicaHead& head) {
+  if (head.fingerprints.empty() || received_ + awaited_ > 0) return;
   const Fingerprints own = fingerprints_of(start_.base);
   if (own.size() != head.fingerprints.size()) return;
+  seeks_log_until_ = Time::min();
+  has_common_base_ = own == head.fingerprints;
   for (std::uint32_t fragment = 0; fragment < own.size(); ++fragment) {
     if (own[fragment] != head.fingerprints[fragment]) continue;
     const Range range = layout_.pieces_of(fragment);
@@ -139,14 +148,17 @@ bool Replay::is_neighbor(const PeerId& peer) const {
   return std::ranges::count(neighbors_, peer) > 0;
 }
 
-// A neighbor that has caught up itself lacks the older results.
+bool Replay::needs_only_results() const {
+  return can_merge_ || (start_.members > 0 && has_common_base_ && bytes_of_weights_ == 0);
+}
+
 bool Replay::has_donor_in_site() const {
-  return !can_merge_ &&
+  return !needs_only_results() &&
          std::ranges::any_of(donors_, [this](const auto& one) { return is_neighbor(one.first); });
 }
 
 std::optional<std::uint32_t> Replay::pieces_downloaded() const {
-  if (!has_donor() || can_merge_) return std::nullopt;
+  if (!has_donor() || needs_only_results()) return std::nullopt;
   return static_cast<std::uint32_t>(
       std::ranges::count_if(pieces_, [](const Piece& piece) { return piece.step.has_value(); }));
 }
@@ -177,7 +189,7 @@ std::optional<PeerId> Replay::donor_for(std::uint32_t piece) {
 // The window keeps the link busy, but its queue short.
 std::vector<std::pair<PeerId, ReplicaQuestion>> Replay::questions(Duration round_trip, Time now) {
   if (!began_ || donors_.empty()) return {};
-  if (waits_for_neighbor(now)) {
+  if (now < seeks_log_until_ || waits_for_neighbor(now)) {
     began_ = now;  // its rate is measured anew
     received_ = 0;
     asks_for_longer_period_ = false;

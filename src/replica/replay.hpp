@@ -76,6 +76,7 @@ class Replay {
     PeerId asked{};
   };
 
+  bool needs_only_results() const;
   bool has_donor_in_site() const;
   bool waits_for_neighbor(Time now) const { return now < waits_until_ && !has_donor_in_site(); }
   bool is_better_merged(const ReplicaHead& head) const;
@@ -85,6 +86,7 @@ class Replay {
   void release(Piece& piece);
   void pass_over_silent_donors(Time now);
   void begin(const ReplicaHead& head, Time now);
+  void compare_base(const ReplicaHead& head);
   std::uint64_t periods_behind(std::size_t piece, std::uint64_t step) const;
   std::vector<std::uint32_t> wanted() const;
   std::optional<PeerId> donor_for(std::uint32_t piece);
@@ -96,6 +98,7 @@ class Replay {
   std::map<PeerId, Range> donors_;  // and the steps from and to which their logs lead
   std::vector<PeerId> neighbors_;
   Time waits_until_ = Time::min();
+  Time seeks_log_until_ = Time::min();  // for a donor whose results lead on from the base
   std::map<PeerId, std::size_t> awaited_from_;
   std::map<PeerId, Time> heard_;
   std::size_t awaited_ = 0;  // bytes
@@ -107,6 +110,7 @@ class Replay {
   double crowds_ = 0;  // the sum of the replays that the donors have served at once, by each head
   double heads_ = 0;
   bool asks_for_longer_period_ = false;
+  bool has_common_base_ = false;
   bool can_merge_ = false;  // as its first donor has said
 };
 
