@@ -50,8 +50,8 @@ void Timetable::end() {
 }
 
 // Packing late keeps a change fresh, but another peer may begin its step a little early. A fragment
-// with twice the steps of its last turn is packed at once: that turn was empty, or the averages have
-// stalled and the expected times are wrong.
+// with twice the steps of its last turn is packed at once: that turn was empty, or the averages
+// have stalled and the expected times are wrong.
 FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
   // Work for the last average is packed early only by a peer that may be too late for it.
   const bool is_punctual = !is_outside && meter_.longest_local_step() < wait_for_batch();
