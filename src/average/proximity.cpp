@@ -71,8 +71,15 @@ Proximity::Distance& Proximity::end(const Probe& probe) {
 void Proximity::answered(const Probe& probe, std::uint32_t name, Duration took, Time now) {
   Distance& one = end(probe);
   one.name = name;
-  if (took <= quick_answer && probe_sizes.at(one.stage) < largest_probe_) {
-    one = {.stage = one.stage + 1, .name = name, .due = one.due, .linked_at = one.linked_at};
+  const std::size_t size = probe_sizes.at(one.stage);
+  if (size == 0) one.round_trip = std::max(took, least_distance);
+  // If the bytes take most of a quick answer's time, the largest probe need not be sent to time it.
+  if (took <= quick_answer && took >= times_of_a_gap * one.round_trip && size > 0)
+    took = one.round_trip + (took - one.round_trip) * static_cast<int>(probe_sizes.back() / size);
+  if (took <= quick_answer && size < largest_probe_) {
+    ++one.stage;
+    one.least = Duration::max();
+    one.tries = one.failures = 0;
   } else {
     one.least = std::min(one.least, took);
     one.due = now + pause_after(++one.tries);

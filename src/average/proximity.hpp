@@ -64,6 +64,7 @@ class Proximity {
     Duration least = Duration::max();  // at that stage
     int tries = 0;                     // likewise
     int failures = 0;
+    Duration round_trip{};  // of the last empty probe
     std::uint32_t name = 0;
     Time due{};
     Time linked_at{};

@@ -58,6 +58,19 @@ TEST(Proximity, EqualLinksMakeNoSite) {
   EXPECT_EQ(neighbors_among({{20ms, 1e6}, {200ms, 1e6}}), Numbers{});
 }
 
+TEST(Proximity, ALinkThatShowsItsRateGetsNoLargerProbe) {
+  Proximity proximity;
+  const PeerId peer = numbered_peer(1);
+  proximity.see({&peer, 1}, Time{1s});
+  proximity.answered(proximity.next(Time{1s}).value(), 0, 200us, Time{1s});
+  proximity.answered(proximity.next(Time{1s}).value(), 0, 3ms, Time{1s});
+  const auto again = proximity.next(Time{2s}).value();
+  ASSERT_EQ(again.stage, 1U);
+  proximity.answered(again, 0, 300us, Time{2s});  // the machine was only busy
+  EXPECT_EQ(proximity.next(Time{2s}).value().stage, 2U);
+  EXPECT_EQ(neighbors_among({{200us, 12.5e6}, {200us, 2e6}}), Numbers{0});
+}
+
 TEST(Proximity, AFarPeerHoldsUpNoProbeAndLargeProbesTakeTurns) {
   Proximity proximity;
   const std::vector peers{numbered_peer(0), numbered_peer(1), numbered_peer(2)};
