@@ -68,6 +68,7 @@ CatchUp::CatchUp(Network& network, Directory& directory, DirectoryKey key, Downl
       relay_(relay),
       complete_(network.loop()),
       questions_(network.loop()) {
+  download_.set_first_piece(read_little_endian<std::uint32_t>(network.id().bytes));
   if (relay_ != nullptr) relay_->follow(&download_);
 }
 

@@ -272,6 +272,8 @@ void Download::take_manifest(const Question& question, const Bytes& answer) {
     }
   }
   missing_ = to_ask_.size();
+  if (missing_ > 0)
+    std::ranges::rotate(to_ask_, to_ask_.end() - first_piece_ % std::ssize(to_ask_));
 }
 
 std::optional<Bytes> Download::verified(std::uint32_t piece, Bytes answer) const {

@@ -46,6 +46,9 @@ class Download {
   // What this peer has: pieces that are the same in the state that is taken are not asked for.
   // Before anything is offered.
   void begin_with(OwnState own);
+  // Where among the missing pieces it begins, modulo their number. Peers that begin at different
+  // ones can pass on even the pieces with which they time their donors (chain_choice.hpp).
+  void set_first_piece(std::uint32_t number) { first_piece_ = number; }
 
   // What this peer gives now, and nothing else. An empty list: nothing.
   void offered(const PeerId& donor, StateOffers offers, Time now);
@@ -148,6 +151,7 @@ class Download {
   std::vector<bool> here_;             // one a piece
   SharedDraft content_;                // of those that are
   std::vector<std::uint32_t> to_ask_;  // the next one last
+  std::uint32_t first_piece_ = 0;
   std::uint64_t missing_ = 0;          // pieces
   std::uint64_t bytes_ = 0;
   std::uint64_t received_ = 0;

@@ -47,6 +47,15 @@ TEST_F(ReferralsTest, FifteenNewcomersTakeLessThanThreeTimesAsLongAsOne) {
   EXPECT_LT(static_cast<double>(uploaded), 3 * model_bytes);
 }
 
+TEST_F(ReferralsTest, ACrowdTimesItsDonorWithDifferentPieces) {
+  offer(2e6);
+  std::vector<Member*> newcomers(15);
+  for (Member*& newcomer : newcomers) newcomer = &company->add();
+  seconds_until_all_have_it(newcomers);
+  const std::uint64_t uploaded = company->first->participant.network().counters().bytes_sent;
+  EXPECT_LT(static_cast<double>(uploaded), 1.25 * model_bytes);
+}
+
 TEST_F(ReferralsTest, NobodyStaysBehindASlowPeerWhileTheDonorHasBandwidthToSpare) {
   for (const double down : {2e5, 2e6}) {
     offer(2e6);
