@@ -18,6 +18,8 @@ using namespace std::chrono_literals;
 constexpr Duration asked_ahead = 500ms;
 // Before it is measured: the second question waits while the first is answered.
 constexpr std::size_t first_window = 2;
+// With less, a crowd soon waits for one late piece, and then all of it returns to the donor.
+constexpr std::size_t least_window_in_chain = 4;
 // 4 MiB: of 256 MiB less than a fiftieth, should a donor send all of it wrong or too late.
 constexpr std::size_t largest_window = 16;
 // Of the newest piece in what a piece usually takes.
@@ -48,7 +50,7 @@ std::string megabytes(std::uint64_t bytes) {
 std::size_t Download::Donor::window() const {
   if (!piece_takes) return first_window;
   const auto pieces = static_cast<std::size_t>(asked_ahead / std::max(*piece_takes, Duration(1)));
-  return std::clamp<std::size_t>(pieces, 1, largest_window);
+  return std::clamp<std::size_t>(pieces, refers ? least_window_in_chain : 1, largest_window);
 }
 
 double Download::Donor::pieces_a_second() const {
@@ -294,6 +296,7 @@ bool Download::passed_on(const Question& question, Bytes answer, Time now) {
   go_on_to(now);
   received_ += size;
   heard(question.donor, true);
+  donors_[question.donor].refers = true;
   keep_piece(question.donor, *question.piece, *values);
   return true;
 }

@@ -100,6 +100,7 @@ class Download {
     StateOffers offers;
     std::vector<std::uint32_t> asked;  // pieces of the present state
     bool asked_manifest = false;
+    bool refers = false;           // to peers that pass its pieces on
     std::vector<Digest> manifest;  // the pages that it has sent, until they are all
     Time progressed{};  // its last answer, or when it was first asked after it had answered all
     std::optional<Duration> piece_takes;  // smoothed
@@ -152,7 +153,7 @@ class Download {
   SharedDraft content_;                // of those that are
   std::vector<std::uint32_t> to_ask_;  // the next one last
   std::uint32_t first_piece_ = 0;
-  std::uint64_t missing_ = 0;          // pieces
+  std::uint64_t missing_ = 0;  // pieces
   std::uint64_t bytes_ = 0;
   std::uint64_t received_ = 0;
   std::vector<DroppedDonor> dropped_;

@@ -57,6 +57,19 @@ TEST(Download, SeveralDonorsGiveOneState) {
   EXPECT_TRUE(is_of(download.take(), given, values));
 }
 
+TEST(Download, OneLatePieceDoesNotStopASlowChain) {
+  const auto values = values_of(20);
+  const Given given(4, values);
+  Download download(start);
+  download.offered(peer(0), {given.offer}, start);
+  const auto manifest = download.questions(start).at(0);
+  download.answered(manifest, given.answer(manifest), start);
+  const auto second = download.questions(start).at(1);
+  for (Time now = start; now < start + 1s; now = download.next_tick()) download.tick(now);
+  ASSERT_TRUE(download.passed_on(second, given.answer(second), start + 1s));
+  EXPECT_EQ(download.questions(start + 1s).size(), 3U);
+}
+
 TEST(Download, AnyOrderOfAnswersServes) {
   // Two donors, three pieces, the first donor answers nothing but lies, or nothing at all.
   const auto values = values_of(3);
