@@ -260,6 +260,14 @@ TEST_F(SitesTest, AveragesGoOnSoonAfterAnOutage) {
   }
 }
 
+TEST_F(SitesTest, ASiteOnASlowLinkCatchesUpAfterAShortOutage) {
+  start({0, 0, 0, 1, 1}, 8e5);
+  fleet->run_for(5s);
+  cut_off_from(3, 1900ms);
+  fleet->run_for(14s);
+  EXPECT_EQ(group, 5U);
+}
+
 class SidesThatWereApart : public SitesTest,
                            public ::testing::WithParamInterface<std::vector<std::uint32_t>> {};
 

@@ -57,6 +57,20 @@ std::vector<Contact> contacts_of(std::span<Enrolment* const> members) {
   return contacts;
 }
 
+// Without a site's costs the period would shrink, and its link could never carry the backlog of a
+// short outage. It needs more time than before, because only an attendee passes results on.
+void leave_time_for_absent_sites(const StepCall& call, std::span<Enrolment* const> members,
+                                 Costs& costs) {
+  constexpr int times_as_long = 2;
+  const Duration period = cadence_for(costs).period;
+  for (Enrolment* one : members.first(call.attendees)) one->period = period;
+  for (std::size_t i = call.attendees; i < call.sites.size(); ++i) {
+    const std::size_t first_of_site = call.sites[i];
+    if (first_of_site >= call.attendees && first_of_site != i && !members[i]->takes_turns)
+      costs = slowed_to(costs, times_as_long * members[i]->period);
+  }
+}
+
 }  // namespace
 
 void CallMaker::adopt_seats(const Lineup& lineup) {
@@ -152,7 +166,10 @@ void CallMaker::send(StepCall call, Ruling ruling, std::span<Enrolment* const> m
     call.owners = seats_.assign(fragment, layout.count(), list, shares_for(call, members, list),
                                 call.attendees);
   }
-  if (ruling.common.tempo) ruling.common.tempo->costs.has_company = members.size() > 1;
+  if (ruling.common.tempo) {
+    ruling.common.tempo->costs.has_company = members.size() > 1;
+    leave_time_for_absent_sites(call, members, ruling.common.tempo->costs);
+  }
   call.ruling = encode(ruling, call.step);
   const std::size_t whole = members.size() > group_size_limit ? attendees.size() : members.size();
   address(call, list, members.first(whole), out);

@@ -30,6 +30,7 @@ struct Enrolment {
   std::uint64_t steps_attended = 0;
   std::uint64_t latest_attended = 0;
   std::map<std::uint32_t, std::uint64_t> latest_turns{};  // the same by fragment
+  Duration period{0};  // that the attendees needed when it was last one of them
   std::uint64_t knows_call = 0;
   std::uint64_t merges_until = 0;  // the last step of the period that began with its latest merge
   // While it is sent away to catch up, again and again.
