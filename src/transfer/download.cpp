@@ -274,8 +274,9 @@ void Download::take_manifest(const Question& question, const Bytes& answer) {
     }
   }
   missing_ = to_ask_.size();
-  if (missing_ > 0)
-    std::ranges::rotate(to_ask_, to_ask_.end() - first_piece_ % std::ssize(to_ask_));
+  // The last piece stays last. It may be short, and its donor would seem fast, and then silent.
+  if (const auto others = std::ssize(to_ask_) - 1; others > 0)
+    std::rotate(to_ask_.begin() + 1, to_ask_.end() - first_piece_ % others, to_ask_.end());
 }
 
 std::optional<Bytes> Download::verified(std::uint32_t piece, Bytes answer) const {

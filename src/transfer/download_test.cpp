@@ -57,6 +57,19 @@ TEST(Download, SeveralDonorsGiveOneState) {
   EXPECT_TRUE(is_of(download.take(), given, values));
 }
 
+TEST(Download, TheShortLastPieceDoesNotTimeADonor) {
+  const auto values = values_of(20);
+  const Given given(4, values);
+  for (std::uint32_t first = 0; first < 20; ++first) {
+    Download download(start);
+    download.set_first_piece(first);
+    download.offered(peer(0), {given.offer}, start);
+    const auto manifest = download.questions(start).at(0);
+    download.answered(manifest, given.answer(manifest), start);
+    EXPECT_NE(download.questions(start).at(0).piece, 19U) << first;
+  }
+}
+
 TEST(Download, OneLatePieceDoesNotStopASlowChain) {
   const auto values = values_of(20);
   const Given given(4, values);
