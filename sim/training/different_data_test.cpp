@@ -13,9 +13,10 @@ struct ClassData {
   float spread = 0.5F;  // of the classes' centres, beside noise of 1
   // How many of the classes a peer has at a step.
   std::function<std::size_t(std::size_t peer, int step)> classes;
+  bool is_adaptive = false;  // trains with second moments, and not with plain SGD
 };
 
-// Softmax regression with SGD, on one batch of each of some peers. All inputs have a common part,
+// Softmax regression, on one batch of each of some peers. All inputs have a common part,
 // as images do, so a peer without a class unlearns it quickly.
 class ClassifierModel final : public FleetModel {
  public:
@@ -27,7 +28,9 @@ class ClassifierModel final : public FleetModel {
   }
 
   TrainedModel trained() override {
-    return {weights_, gradients_, {}, {}, [this] { step(); }};
+    TrainedModel model{weights_, gradients_, {}, {}, [this] { step(); }};
+    if (data_.is_adaptive) model.second_moments = {moments_, [] {}, [] {}};
+    return model;
   }
   void compute_gradients() override {
     std::ranges::fill(gradients_, 0.0F);
@@ -87,7 +90,13 @@ class ClassifierModel final : public FleetModel {
     return all;
   }
   void step() {
-    for (std::size_t i = 0; i < centres_.size(); ++i) weights_[i] -= 0.05F * gradients_[i];
+    for (std::size_t row = 0; row < labels; ++row) {
+      const auto slope = std::span(gradients_).subspan(row * inputs, inputs);
+      const float square = std::inner_product(slope.begin(), slope.end(), slope.begin(), 0.0F);
+      moments_[row] += (square - moments_[row]) / static_cast<float>(std::clamp(steps_, 1, 100));
+      const float lr = data_.is_adaptive ? 0.05F / std::sqrt(moments_[row]) : 0.05F;
+      for (std::size_t i = 0; i < inputs; ++i) weights_[row * inputs + i] -= lr * slope[i];
+    }
   }
 
   ClassData data_;
@@ -95,6 +104,7 @@ class ClassifierModel final : public FleetModel {
   Random random_;
   int steps_ = 0;
   std::array<float, labels * inputs> centres_{};
+  std::array<float, labels> moments_{};
   std::vector<float> weights_ = std::vector<float>(8192);  // the idle ones fill several chunks
   std::vector<float> gradients_ = weights_;
 };
@@ -128,6 +138,16 @@ TEST(DifferentData, PeersWithFewClassesDoNotOutvoteTheOneWithAll) {
     ASSERT_TRUE(fleet.finish());
     EXPECT_LT(fleet.model(0).validation_loss() / loss_of_one_process(three_narrow_peers()), 1.1)
         << seed;
+  }
+}
+
+TEST(DifferentData, NorDoTheyWithSecondMoments) {
+  ClassData data = three_narrow_peers();
+  data.is_adaptive = true;
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    AutoFleet fleet(fleet_on(data, seed));
+    ASSERT_TRUE(fleet.finish());
+    EXPECT_LT(fleet.model(0).validation_loss() / loss_of_one_process(data), 1.1) << seed;
   }
 }
 

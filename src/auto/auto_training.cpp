@@ -247,9 +247,12 @@ std::optional<StepRequest> AutoTraining::begin_closing(Run run) {
   const auto steps =
       static_cast<double>(turns_.steps_unsent(fragment) - local_.changes()[fragment].steps_ahead());
   const bool others_began = run.newest_step > steps_begun() && step != plan_.steps;
+  const double samples = timetable_.latest_batch() * std::max(1.0, steps);
+  const double weight = timetable_.last_weight(fragment, samples);
   StepRequest request = turns_.begin({.step = step,
                                       .others_began = others_began,
-                                      .samples = timetable_.latest_batch() * std::max(1.0, steps),
+                                      .samples = weight,
+                                      .other_samples = std::max(0.0, samples - weight),
                                       .edit = edit_role(turns_.latest_step() + 1)});
   request.unhurried = true;
   return request;

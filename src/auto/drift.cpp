@@ -1,6 +1,7 @@
 #include "auto/drift.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "base/norms.hpp"
@@ -12,7 +13,7 @@ namespace {
 // Windows with one between them are far enough apart that an optimizer's momentum does not make
 // their noise alike.
 constexpr float steps_of_a_window = 16;
-// The share of a window's difference from the group that earlier windows predict. Noise gives less,
+// The cosine between a window's difference from the group and the earlier ones. Noise gives less,
 // and other classes up to 0.9. A correction ends below half of this.
 constexpr double persistence_of_drift = 0.25;
 // So many make the noise of the sketches small beside that.
@@ -63,8 +64,8 @@ void Drift::end_window() {
   for (std::size_t i = 0; i < apart.size(); ++i)
     apart[i] = own[i] / steps - of_group[i] / steps_of_group;
   const double small = small_difference / steps_of_group;
-  const double squares = std::max(
-      {dot(apart, apart), dot(earlier_, earlier_), small * small * dot(of_group, of_group)});
+  const double squares = std::max(std::sqrt(dot(apart, apart) * dot(earlier_, earlier_)),
+                                  small * small * dot(of_group, of_group));
   const double persistence =
       persistence_.add(squares > 0 ? dot(apart, earlier_) / squares : 0, windows_remembered);
   is_measured_ = persistence > persistence_of_drift / (is_measured_ ? 2 : 1);

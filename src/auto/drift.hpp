@@ -41,6 +41,7 @@ class Drift {
   void observe(const ChangeSketch& change, std::uint64_t steps, const Stride& group);
   void local_step_ended() { ++steps_; }
 
+  bool is_measured() const { return is_measured_; }
   // Whether the advance needs a pass of its own.
   bool is_due() const;
   // For a pass that may pull the weights, after which so many steps are in no mean.

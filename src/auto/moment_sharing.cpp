@@ -1,6 +1,8 @@
 #include "auto/moment_sharing.hpp"
 
 #include <algorithm>
+#include <cmath>
+#include <numeric>
 #include <utility>
 #include <vector>
 
@@ -20,6 +22,13 @@ constexpr std::size_t share_of_bytes = 10;
 // Adam hides the scale of a peer's gradients, so one that sums its loss instead of averaging it is
 // no outlier. Its moments would stall everybody. A mean of five times the own gradients is ignored.
 constexpr double largest_rise = 25;
+// Weights that changed faster would throw the mean back and forth between peers that are far apart.
+constexpr double steps_of_emphasis = 40;
+
+double scale_of(std::span<const float> summary) {
+  const double sum = std::accumulate(summary.begin(), summary.end(), 0.0);
+  return sum > 0 ? sum / static_cast<double>(summary.size()) : 0;
+}
 
 }  // namespace
 
@@ -38,6 +47,7 @@ void MomentSharing::submit(Submission& submission, double weight) const {
   submission.moments = own_;
   // A peer without weight would start a round in which nobody has any.
   tempo.moments = weight > 0 ? static_cast<std::uint32_t>(own_.size()) : 0;
+  tempo.moment_scale = static_cast<float>(scale_of(own_));
   tempo.lacks_moments = !has_shared_;
   tempo.delays_moments = weight > 0 && own_.empty();
 }
@@ -45,17 +55,31 @@ void MomentSharing::submit(Submission& submission, double weight) const {
 void MomentSharing::step_ended(const Review& review) {
   const Tempo tempo = review.provenance.tempo.value_or(Tempo());
   if (!model_.second_moments || !tempo.costs.has_company) return;
+  const auto steps = static_cast<double>(tempo.position - std::min(position_, tempo.position));
+  emphasis_ *= std::pow(wanted_emphasis_ / emphasis_, steps / (steps + steps_of_emphasis));
   position_ = tempo.position;
   for (const PackedChunk& chunk : review.mean.chunks) bytes_since_ += chunk.bytes.view().size();
   is_asked_ = review.moments.empty() && (is_asked_ || tempo.lacks_moments || tempo.moments > 0);
   if (review.moments.empty()) return;
-  const bool fits = review.moments.size() == model_.second_moments->summary.size();
-  const double own = norm_of(own_);
-  if (fits && (own == 0 || norm_of(review.moments) <= largest_rise * own)) mean_ = review.moments;
+  if (review.moments.size() == model_.second_moments->summary.size())
+    take_mean(review.moments, tempo);
   own_ = {};
   shared_at_ = position_;
   bytes_since_ = 0;
   has_shared_ = true;
+}
+
+void MomentSharing::take_mean(const Values& mean, const Tempo& group) {
+  const double of_mean = scale_of(mean);
+  std::vector<float> taken = mean.copied();
+  wanted_emphasis_ = 1;
+  if (group.drifts && group.moment_scale > 0 && of_mean > 0) {
+    const double scale = std::max<double>(scale_of(own_), group.moment_scale);
+    for (float& value : taken) value = static_cast<float>(value * (scale / of_mean));
+    wanted_emphasis_ = std::sqrt(scale / group.moment_scale);
+  }
+  const double own = norm_of(own_);
+  if (own == 0 || norm_of(taken) <= largest_rise * own) mean_ = std::move(taken);
 }
 
 void MomentSharing::exchange() {
@@ -74,6 +98,7 @@ void MomentSharing::exchange() {
 
 void MomentSharing::restart() {
   own_ = mean_ = {};
+  emphasis_ = wanted_emphasis_ = 1;
   has_shared_ = false;
 }
 

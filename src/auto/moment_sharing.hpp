@@ -3,6 +3,10 @@
 //
 // Adam divides each peer's gradients by that peer's own moments. Peers that lack a class then push
 // its weights away as hard as the one that has it pulls them, and outvote it.
+//
+// Where the data differ, a peer with larger gradients than most keeps the scale of its moments, and
+// asks for as much more weight: its emphasis. Its gradients count the same either way. But with
+// long steps and little weight it would fit its data by itself, far ahead of the fleet's model.
 #pragma once
 
 #include <cstddef>
@@ -24,6 +28,7 @@ class MomentSharing {
   void submit(Submission& submission, double weight) const;
   // Requires: the review has a tempo.
   void step_ended(const Review& review);
+  float emphasis() const { return static_cast<float>(emphasis_); }
 
   // --- the training side; the averaging side may run during the model's callbacks ---
 
@@ -34,10 +39,13 @@ class MomentSharing {
 
  private:
   bool is_due() const;
+  void take_mean(const Values& mean, const Tempo& group);
 
   const TrainedModel& model_;
   Values own_;
   Values mean_;
+  double emphasis_ = 1;
+  double wanted_emphasis_ = 1;
   std::uint64_t position_ = 0;   // as the groups have agreed on it
   std::uint64_t shared_at_ = 0;  // likewise
   std::size_t bytes_since_ = 0;  // of the means since then

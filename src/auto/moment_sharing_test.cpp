@@ -1,6 +1,7 @@
 #include "auto/moment_sharing.hpp"
 
 #include <gtest/gtest.h>
+#include <utility>
 #include <vector>
 
 namespace moshpit {
@@ -25,6 +26,33 @@ bool takes_a_mean_of(float times_its_own) {
 TEST(MomentSharing, APeerWithFarLargerGradientsDoesNotStallTheOthers) {
   EXPECT_TRUE(takes_a_mean_of(10));
   EXPECT_FALSE(takes_a_mean_of(1000));
+}
+
+// The scale of the moments and the emphasis, so many steps after a mean of 3 with a median of 1.
+std::pair<float, float> after_a_mean(float own, bool drifts, std::uint64_t steps = 1000) {
+  std::vector<float> summary(4, own);
+  TrainedModel model;
+  model.second_moments = {summary, [] {}, [] {}};
+  MomentSharing sharing(model);
+  for (std::uint64_t step = 0; step < 2 + steps; ++step) {
+    Review review;
+    review.provenance.tempo = Tempo{.costs = {.has_company = true},
+                                    .position = step,
+                                    .lacks_moments = step == 0,
+                                    .moment_scale = 1,
+                                    .drifts = drifts};
+    if (step == 1) review.moments = std::vector<float>(4, 3);
+    sharing.step_ended(review);
+    sharing.exchange();
+  }
+  return {summary[0], sharing.emphasis()};
+}
+
+TEST(MomentSharing, WithDifferentDataLargeGradientsGiveWeightAndNotLongerSteps) {
+  EXPECT_EQ(after_a_mean(9, true), std::pair(9.0F, 3.0F));
+  EXPECT_EQ(after_a_mean(0.5F, true), std::pair(1.0F, 1.0F));
+  EXPECT_EQ(after_a_mean(9, false), std::pair(3.0F, 1.0F));
+  EXPECT_LT(after_a_mean(9, true, 10).second, 1.5F);
 }
 
 }  // namespace

@@ -72,6 +72,7 @@ class OwnChange {
   void continue_work();
 
   Drift& drift() { return drift_; }
+  bool drifts() const { return drift_.is_measured(); }
   // Whether a pass would change the weights.
   bool needs_pass() const { return has_news() || drift_.is_due(); }
   bool is_discarded() const { return is_discarded_; }

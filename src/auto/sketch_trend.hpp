@@ -23,6 +23,7 @@ class TurnMean {
     count_ = std::min(count_ + 1, std::max(turns, 5.0));
     return value_ += (value - value_) / count_;
   }
+  double value() const { return value_; }
 
  private:
   double value_ = 0;

@@ -22,6 +22,7 @@ Timetable::Timetable(const RunPlan& plan, std::span<const OwnChange> changes,
       changes_(changes),
       meter_(plan.fragments),
       turns_(plan.fragments),
+      usual_samples_(plan.fragments),
       latest_fragment_(fragment_at(plan, steps_begun)) {}
 
 void Timetable::batch_ended(double samples, bool counts, Time now) {
@@ -64,11 +65,14 @@ FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
     const std::uint32_t fragment = (latest_fragment_ + ahead) % plan_.fragments;
     const OwnChange& change = changes_[fragment];
     start = std::max({start, now, earliest_turn(fragment)});
-    const bool is_expected =
-        change.steps_ahead() > 2 * turns_[fragment].steps || change.steps_waiting() > 0;
+    // Drifts cancel only in a mean that has them all, so such work is packed early and often.
+    const std::uint64_t latest = turns_[fragment].steps;
+    const bool is_expected = change.steps_ahead() > (change.drifts() ? latest / 2 : 2 * latest) ||
+                             change.steps_waiting() > 0;
     const bool is_near = is_outside ? ahead == 1 : start <= horizon || is_expected;
     // While a step is late or put off, its fragment is packed again, ever less often.
-    due[fragment] = is_near && 3 * change.steps_ahead() > change.steps_waiting();
+    due[fragment] =
+        is_near && (change.drifts() ? 12 : 3) * change.steps_ahead() > change.steps_waiting();
     // The closing steps may begin before the caller is back.
     if (is_at_the_end() && !is_outside) {
       due[fragment] = change.steps_ahead() > 0 || !change.has_work_in(plan_.codec);
@@ -164,20 +168,32 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   if (turns_[fragment].local_steps > 0) periods_.add(seconds(now - turns_[fragment].began));
   const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
   local_steps_given_ = std::max(local_steps_given_, local_steps_ - change.steps_ahead());
-  return std::max(samples,
+  // Peers that drift are far apart, so noise in their weights would shake the mean.
+  const double usual = usual_samples_[fragment].add(samples);
+  return std::max(drifts() && samples > 0 ? usual : samples,
                   least_share_of_samples * latest_batch_ * static_cast<double>(turn.steps));
 }
 
 // A peer that has missed a turn leaves the choice to its group, which takes the coarsest codec.
 Tempo Timetable::tempo(std::uint32_t fragment, Time now) const {
   Tempo own{meter_.costs(), turns_[fragment].was_missed ? Codec::int4 : codec_for(fragment, now)};
+  own.drifts = std::ranges::any_of(changes_, &OwnChange::drifts);
   position_.tell(own);
   return own;
 }
 
+// Peers that drift would lose more without averages than they correct.
 bool Timetable::saves_work() const {
   const double period = cadence().value_or(Cadence()).period_in_steps();
-  return has_company() && saves_work_for_the_end(position_.steps(), position_.last_step(), period);
+  return has_company() && !drifts() &&
+         saves_work_for_the_end(position_.steps(), position_.last_step(), period);
+}
+
+// Peers that drift keep the proportions of the turns before, at the size of about one step.
+double Timetable::last_weight(std::uint32_t fragment, double samples) const {
+  const double usual = usual_samples_[fragment].value() * position_.batch_share();
+  if (!drifts() || usual <= 0) return samples;
+  return usual / std::max(1.0, cadence().value_or(Cadence()).period_in_steps());
 }
 
 // Turns that take no work still count the samples, until they could hold up the last average.

@@ -61,6 +61,8 @@ class Timetable {
   Tempo tempo(std::uint32_t fragment, Time now) const;
   // Whether that turn is to leave the work waiting, for the last average.
   bool saves_work() const;
+  // Of so many samples in the last average.
+  double last_weight(std::uint32_t fragment, double samples) const;
   // For the caller to end its batch, and to pack its last work.
   Duration wait_before_closing() const;
   void turn_ended(const StepOutcome& outcome, Duration computing);
@@ -92,6 +94,7 @@ class Timetable {
   double latest_batch() const { return latest_batch_ * position_.batch_share(); }  // samples
 
  private:
+  bool drifts() const { return agreed_ && agreed_->drifts; }
   bool has_steps_to_report(std::uint32_t fragment) const;
   void measure(const StepOutcome& outcome, Duration computing);
   Duration period() const;
@@ -107,7 +110,8 @@ class Timetable {
   Position position_{plan_};
   RecentValues periods_{15};
   std::vector<Turn> turns_;
-  std::optional<Tempo> agreed_;  // in the latest step
+  std::vector<TurnMean> usual_samples_;  // of each fragment's turns
+  std::optional<Tempo> agreed_;          // in the latest step
   std::uint32_t latest_fragment_;
   std::deque<std::uint32_t> under_way_;  // the fragments, oldest first
   bool can_overlap_ = false;

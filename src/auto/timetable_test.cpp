@@ -36,5 +36,31 @@ TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
   EXPECT_TRUE(timetable.fragments_due(Time{} + 2s, false)[0]);
 }
 
+TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
+  for (const bool drifts : {false, true}) {
+    RunPlan plan;
+    plan.mode = TrainingMode::automatic;
+    plan.fragments = 1;
+    plan.steps = 400;
+    const std::vector changes{OwnChange({}, {}, {})};
+    Timetable timetable(plan, changes, 0);
+    Review review;
+    review.provenance.tempo =
+        Tempo{.costs = {.local_step = 1, .has_company = true}, .position = 390, .drifts = drifts};
+    StepOutcome outcome;
+    outcome.report.rounds.resize(1);
+    outcome.review = std::make_shared<const Review>(review);
+    double weight = 0;
+    for (const double samples : {10, 10, 10, 8, 12}) {
+      timetable.step_was_made(samples, {});
+      weight = timetable.turn_begins(0, {});
+      timetable.turn_ended(outcome, 0s);
+    }
+    EXPECT_DOUBLE_EQ(weight, drifts ? 10 : 12);
+    EXPECT_DOUBLE_EQ(timetable.last_weight(0, 30), drifts ? 10 : 30);
+    EXPECT_EQ(timetable.saves_work(), !drifts);
+  }
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -90,7 +90,9 @@ StepRequest Turns::begin_change(Step& step) {
 
   Submission submission{inspect(step, {norm_of(step.given)}), replica_.anchor(fragment), buffers};
   submission.provenance.is_check = checks;
-  submission.provenance.missed_samples = parts_[fragment].missed_samples;
+  submission.provenance.missed_samples = parts_[fragment].missed_samples + step.order.other_samples;
+  if (step.order.edit == EditRole::none)
+    submission.provenance.emphasis = local_.moments().emphasis();
   submission.provenance.strikes = step.strikes = strikes_;
   submission.provenance.ends_run = step.order.tempo.value_or(Tempo()).all_end;
   submission.provenance.brings_state = checks || replica_.lineage(fragment).is_state_needed();

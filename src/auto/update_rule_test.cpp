@@ -40,7 +40,7 @@ struct RuleFleet {
     for (const std::uint64_t count : steps) all += static_cast<double>(count);
     double sum = 0;
     for (int turn = 0; turn < 2 * turns; ++turn) {
-      Stride group;
+      std::vector<MemberStride> members;
       for (std::size_t peer = 0; peer < steps.size(); ++peer) {
         const auto count = static_cast<double>(steps[peer]);
         const double move = count * (turns_back && turn % 2 == 1 ? -drift : drift);
@@ -48,8 +48,9 @@ struct RuleFleet {
         for (float& lane : change) {
           lane = static_cast<float>(move + std::sqrt(count) * noise * random.normal());
         }
-        group.add(rules[peer].report(change, steps[peer]), count / all);
+        members.push_back({rules[peer].report(change, steps[peer]), count / all});
       }
+      const Stride group = stride_of_group(members);
       for (UpdateRule& rule : rules) rule.observe(group, position, last_position);
       sum += turn < turns ? 0 : figure(rules[0]);
     }
@@ -156,6 +157,17 @@ TEST(UpdateRule, TheLastPeriodSavesItsWork) {
 TEST(UpdateRule, AShortPeriodLeavesTheOptimizerTimeToCorrectErrors) {
   EXPECT_FALSE(saves_work_for_the_end(979, 1000, 4));
   EXPECT_TRUE(saves_work_for_the_end(980, 1000, 4));
+}
+
+TEST(UpdateRule, ItDoesNotMatterWhichOfEqualPeersWasFastest) {
+  const auto length_with = [](float first, float second) {
+    const std::vector<MemberStride> members{{{{}, first, first, 7 * first}, 0.4},
+                                            {{{}, second, second, second}, 0.4},
+                                            {{{}, 2, 2, 100}, 0.2}};
+    return stride_of_group(members).fastest_length;
+  };
+  EXPECT_FLOAT_EQ(length_with(10, 9), 50);
+  EXPECT_FLOAT_EQ(length_with(9, 10), 50);
 }
 
 }  // namespace

@@ -23,6 +23,9 @@ struct Influence {
 // Nothing is bounded, with a limit of 0, outside auto mode.
 Influence influence_of(std::span<const Provenance> members, std::size_t member);
 
+// How much of Provenance::emphasis a member gets: no more than keeps its update within the limit.
+double emphasis_of(std::span<const Provenance> members, std::size_t member, double update_ratio);
+
 // Provenance::strikes rises with each update beyond the limit, and falls with each other one.
 
 std::uint32_t strikes_after(std::uint32_t strikes, Conduct conduct);

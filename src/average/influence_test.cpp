@@ -1,8 +1,11 @@
 #include "average/influence.hpp"
 
+#include <cmath>
 #include <gtest/gtest.h>
 
+#include "average/rulings.hpp"
 #include "average/verdict.hpp"
+#include "wire/provenance_messages.hpp"
 
 namespace moshpit {
 namespace {
@@ -33,6 +36,26 @@ TEST(Influence, OtherDataFasterDevicesAndOtherBatchesKeepTheirWeight) {
   EXPECT_EQ(verdict_beside(auto_member(200, 20)).factor, 1);
   EXPECT_EQ(verdict_beside(auto_member(8, 1, 1)).factor, 1);
   EXPECT_EQ(verdict_beside(auto_member(1, 1, 64 * 32)).factor, 1);
+}
+
+TEST(Influence, EmphasisStaysWithinTheLimitAndAddsNoSamples) {
+  const auto granted = [](float emphasis, double norm, std::uint16_t setup = 1) {
+    std::vector members(3, auto_member(1));
+    for (Provenance& one : members) one.setup = 1;
+    Provenance own = auto_member(norm);
+    own.emphasis = emphasis;
+    own.setup = setup;
+    members.push_back(decode_provenance(encode(own)).value());
+    const Ruling ruling = ruling_on(members, {Averaged::change, 20}, 0);
+    EXPECT_EQ(ruling.samples, 4 * 32);
+    EXPECT_DOUBLE_EQ(ruling.verdict.members[3].norm_limit * ruling.members[3].weight, 4 * 32);
+    return ruling.members[3].weight / 32;
+  };
+  EXPECT_EQ(granted(3, 1), 3);
+  EXPECT_EQ(granted(3, 2), 2);
+  EXPECT_EQ(granted(HUGE_VALF, 0.1), 4);
+  EXPECT_EQ(granted(NAN, 1), 1);
+  EXPECT_EQ(granted(3, 1, 3), 1);
 }
 
 TEST(Influence, TokensCountAsTheUsualBatchUnlessTwoMembersDisagree) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "average/influence.hpp"
 #include "base/codec_traits.hpp"
 #include "wire/provenance_messages.hpp"
 
@@ -12,6 +13,7 @@ namespace {
 std::optional<Tempo> common_tempo(const std::vector<Provenance>& members) {
   std::optional<Tempo> common;
   std::size_t editors = 0;
+  std::size_t drifters = 0;
   for (const Provenance& member : members) {
     if (!member.tempo) continue;
     if (!common) common = member.tempo;
@@ -26,8 +28,29 @@ std::optional<Tempo> common_tempo(const std::vector<Provenance>& members) {
     common->all_end = common->all_end && member.tempo->all_end;
     editors += member.tempo->is_edited ? 1 : 0;
     common->is_edited = 2 * editors > members.size();
+    drifters += member.tempo->drifts ? 1 : 0;
+    common->drifts = 4 * drifters >= members.size();
   }
   return common;
+}
+
+// With the lower median, a peer with easy data would make long steps with little weight.
+float usual_moment_scale(const std::vector<Provenance>& members) {
+  std::vector<float> scales;
+  for (const Provenance& one : members) {
+    if (one.tempo && one.tempo->moment_scale > 0) scales.push_back(one.tempo->moment_scale);
+  }
+  std::ranges::sort(scales);
+  return scales.empty() ? 0 : scales[scales.size() / 2];
+}
+
+// Comes after the samples are counted, which it must not change.
+void grant_emphasis(std::vector<Provenance>& members, GroupVerdict& verdict) {
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const double emphasis = emphasis_of(members, i, verdict.members[i].update_ratio);
+    members[i].weight *= emphasis;
+    verdict.members[i].norm_limit /= emphasis;
+  }
 }
 
 float largest_batch(const std::vector<Provenance>& members, const GroupVerdict& verdict) {
@@ -45,16 +68,16 @@ Stride common_stride(const std::vector<Provenance>& members, const GroupVerdict&
   };
   double total = 0;
   for (std::size_t i = 0; i < members.size(); ++i) total += weight_of(i);
-  Stride common;
+  std::vector<MemberStride> strides;
   for (std::size_t i = 0; i < members.size(); ++i) {
     const std::optional<Tempo>& tempo = members[i].tempo;
     if (!tempo || weight_of(i) <= 0) continue;
     Stride stride = tempo->stride;
     // Or the gain would make up for the weight that the member has lost.
     stride.fastest_length *= static_cast<float>(verdict.members[i].update_share);
-    common.add(stride, weight_of(i) / total);
+    strides.push_back({stride, weight_of(i) / total});
   }
-  return common;
+  return stride_of_group(strides);
 }
 
 void add_sound_member(const Provenance& member, const MemberVerdict& verdict, Ruling& ruling) {
@@ -101,15 +124,17 @@ Ruling ruling_on(std::vector<Provenance> members, const VerdictRules& rules, std
   common.step_work = verdict.step_work;
   common.ends_run = std::ranges::any_of(members, &Provenance::ends_run);
   common.is_check = std::ranges::all_of(members, &Provenance::is_check);
-  common.tempo = common_tempo(members);
-  if (common.tempo) {
-    common.tempo->batch = largest_batch(members, verdict);
-    common.tempo->stride = common_stride(members, verdict);
-  }
   for (std::size_t gauge = 0; gauge < common.gauges.size(); ++gauge)
     common.gauges[gauge].usual = usual_after(members, verdict, self, gauge, rules.outlier_factor);
   for (std::size_t i = 0; i < members.size(); ++i) {
     if (!verdict.members[i].outlier) add_sound_member(members[i], verdict.members[i], ruling);
+  }
+  grant_emphasis(members, ruling.verdict);
+  common.tempo = common_tempo(members);
+  if (common.tempo) {
+    common.tempo->batch = largest_batch(members, verdict);
+    common.tempo->stride = common_stride(members, verdict);
+    common.tempo->moment_scale = usual_moment_scale(members);
   }
   ruling.members = std::move(members);
   if (rules.what == Averaged::change) compare_all_replicas(ruling);

@@ -58,6 +58,8 @@ struct Tempo {
   bool all_end = false;    // as Provenance::ends_run
   bool is_edited = false;  // it waits to share what its script has done to the weights
   float batch = 0;         // its usual samples in a local step; the group takes the most
+  float moment_scale = 0;  // the mean of Submission::moments; the group takes the upper median
+  bool drifts = false;     // its data differ; holds for the group if it holds for a quarter
 };
 
 // What a member of an auto run tells its group, so that sides that were apart can merge
@@ -98,6 +100,7 @@ struct Provenance {
   double missed_samples = 0;  // of earlier turns in which its work did not count
   std::uint32_t strikes = 0;  // of its recent updates (average/influence.hpp)
   std::uint16_t setup = 0;    // a hash of its optimizer's first settings; 0: unknown
+  float emphasis = 1;         // it asks for so many times its weight (auto/moment_sharing.hpp)
 };
 
 struct Submission {

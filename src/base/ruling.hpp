@@ -39,7 +39,8 @@ struct GroupVerdict {
 };
 
 struct Ruling {
-  // The notes. The wire keeps only their replicas, anchors, weights and strikes.
+  // The notes. The wire keeps only their replicas, anchors, weights and strikes. The weights
+  // include the emphasis that was granted.
   std::vector<Provenance> members;
   GroupVerdict verdict;
   // The notes combined. Its weight is the largest one, and so are the present norms.

@@ -2,8 +2,12 @@
 // for the update rule (auto/update_rule.hpp). Pure.
 #pragma once
 
+#include <algorithm>
 #include <array>
+#include <cfloat>
+#include <cmath>
 #include <cstddef>
+#include <span>
 
 namespace moshpit {
 
@@ -20,18 +24,36 @@ struct Stride {
   // 0 around a minimum and in an oscillation, up to 1. A group takes the weighted mean, because a
   // member's own judgement depends on how long it has been there.
   float progress = 0;
-
-  // Adds a member that has this share of the group's weight.
-  void add(const Stride& member, double share) {
-    for (std::size_t i = 0; i < change.size(); ++i) {
-      change[i] += static_cast<float>(share * member.change[i]);
-    }
-    steps += static_cast<float>(share * member.steps);
-    progress += static_cast<float>(share * member.progress);
-    if (member.fastest_steps <= fastest_steps) return;
-    fastest_steps = member.fastest_steps;
-    fastest_length = member.fastest_length;
-  }
 };
+
+struct MemberStride {
+  Stride stride;
+  double share = 0;  // of the group's weight; above 0
+};
+
+// Which of several equal machines has made the most steps is chance, and with different data their
+// changes can differ tenfold in length. So all that are nearly as fast count for `fastest_length`.
+inline Stride stride_of_group(std::span<const MemberStride> members) {
+  constexpr double nearly_as_fast = 2.0 / 3;
+  Stride group;
+  for (const auto& [member, share] : members) {
+    for (std::size_t i = 0; i < group.change.size(); ++i)
+      group.change[i] += static_cast<float>(share * member.change[i]);
+    group.steps += static_cast<float>(share * member.steps);
+    group.progress += static_cast<float>(share * member.progress);
+    group.fastest_steps = std::max(group.fastest_steps, member.fastest_steps);
+  }
+  double squares = 0;
+  double shares = 0;
+  for (const auto& [member, share] : members) {
+    if (member.fastest_steps <= nearly_as_fast * group.fastest_steps) continue;
+    const double length = double{member.fastest_length} / member.fastest_steps;
+    squares += share * length * length;
+    shares += share;
+  }
+  const double length = shares > 0 ? group.fastest_steps * std::sqrt(squares / shares) : 0;
+  group.fastest_length = static_cast<float>(std::min<double>(length, FLT_MAX));
+  return group;
+}
 
 }  // namespace moshpit

@@ -45,6 +45,8 @@ void write_tempo(const Tempo& tempo, wire::Tempo& message) {
   message.set_is_edited(tempo.is_edited);
   message.set_lacks_batch(tempo.lacks_batch);
   message.set_batch(tempo.batch);
+  message.set_moment_scale(tempo.moment_scale);
+  message.set_drifts(tempo.drifts);
 }
 
 // Numbers that make no sense count as no change.
@@ -80,7 +82,9 @@ std::optional<Tempo> read_tempo(const wire::Tempo& message) {
               .lacks_batch = message.lacks_batch(),
               .all_end = message.all_end(),
               .is_edited = message.is_edited(),
-              .batch = is_amount(message.batch()) ? message.batch() : 0};
+              .batch = is_amount(message.batch()) ? message.batch() : 0,
+              .moment_scale = is_amount(message.moment_scale()) ? message.moment_scale() : 0,
+              .drifts = message.drifts()};
   int next = 0;
   for (const auto cost : sent_costs) {
     const double most = cost == &Costs::bytes ? most_bytes : most_seconds;
@@ -95,6 +99,7 @@ void write_company(const Provenance& provenance, wire::Provenance& message) {
   message.set_settled_until(anchors.settled_until);
   message.set_spoilt_step(anchors.spoilt_step);
   message.set_missed_samples(provenance.missed_samples);
+  if (provenance.emphasis > 1) message.set_emphasis(provenance.emphasis);
 }
 
 void read_company(const wire::Provenance& message, Provenance& provenance) {
@@ -102,6 +107,7 @@ void read_company(const wire::Provenance& message, Provenance& provenance) {
                         message.settled_until(),
                         message.spoilt_step()};
   provenance.missed_samples = is_amount(message.missed_samples()) ? message.missed_samples() : 0;
+  if (message.emphasis() > 1) provenance.emphasis = message.emphasis();
 }
 
 }  // namespace
