@@ -13,9 +13,13 @@ namespace moshpit::sim {
 namespace {
 
 constexpr double steps_at_speed_1 = 400;
-// Of the first loss. One machine has converged below the first, and a fleet below the second.
+// Of the first loss. One machine has converged below it.
 constexpr double converged_alone = 0.05;
-constexpr double converged_together = 0.1;
+// Without label noise the loss falls exponentially, so a short lag is a large factor. Below this
+// share of the first loss, the fleet is not compared.
+constexpr double solved = 1e-3;
+// The last loss of a run at a high learning rate varies by about so much.
+constexpr double tolerated_factor = 2;
 
 // The worst of three, because a lucky run near the edge of stability is no convergence.
 double loss_alone(const ConvexProblem& problem) {
@@ -67,7 +71,9 @@ FleetOptions draw_fleet(Random& random, std::size_t peers, std::uint64_t steps) 
 
 }  // namespace
 
-bool ConvexOutcome::has_converged() const { return fleet < converged_together; }
+bool ConvexOutcome::has_converged() const {
+  return fleet < std::max(solved, tolerated_factor * alone);
+}
 
 std::optional<ConvexOutcome> run_convex_trial(std::uint64_t seed,
                                               std::optional<std::size_t> peers) {

@@ -1,5 +1,6 @@
-// ConvexTrial: a convex problem and a fleet, drawn from a seed. Where one machine converges, the
-// fleet must. Half of the trials use the highest learning rate, in steps of 2, at which it does.
+// ConvexTrial: a convex problem and a fleet, drawn from a seed. The fleet must end about as low as
+// one machine. Half of the trials use the highest learning rate, in steps of 2, at which that
+// converges.
 #pragma once
 
 #include <cstddef>

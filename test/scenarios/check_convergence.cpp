@@ -1,5 +1,5 @@
-// Trains seeded convex problems in auto mode, beside one machine. The exit code is 1 if a fleet did
-// not converge where one machine does.
+// Trains seeded convex problems in auto mode, beside one machine. The exit code is 1 if a fleet
+// ends far above one machine's loss.
 //   check_convergence FIRST_SEED COUNT [PEERS]
 // It prints each trial in which the fleet ends worse than one machine, and the totals.
 #include <cstdio>
@@ -29,7 +29,7 @@ int main(int argc, char** argv) {
     ++worse;
     failed += outcome->has_converged() ? 0 : 1;
     fmt::print("convex seed {}: {}: {:.3g}, and alone {:.3g} ({})\n", seed,
-               outcome->has_converged() ? "worse" : "diverged", outcome->fleet, outcome->alone,
+               outcome->has_converged() ? "worse" : "far worse", outcome->fleet, outcome->alone,
                outcome->text);
     std::fflush(stdout);
   }
