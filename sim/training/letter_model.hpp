@@ -22,7 +22,7 @@ struct LetterTask {
   std::uint64_t seed = 1;              // of the first weights
   std::uint64_t steps = 2000;          // of the schedule: a warm-up, then a cosine down to a tenth
   std::size_t batch = 16;
-  double lr = 4e-3;
+  double lr = 8e-3;
 };
 
 class LetterModel {
