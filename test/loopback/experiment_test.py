@@ -58,7 +58,7 @@ class Experiments(ProgramTest):
                     return report, len([line for line in kept if line.strip()])
 
             first = report_and_runs("--seeds", "1")
-            self.assertEqual(first[1], 3 * (5 + 1), "methods, rates and seeds")
+            self.assertEqual(first[1], 4 * (5 + 1), "methods, rates and seeds")
             self.assertEqual(report_and_runs("--seeds", "1"), first)
             other = report_and_runs("--seeds", "1", "--concentration", "0.1")
             self.assertEqual(other[1], 2 * first[1])

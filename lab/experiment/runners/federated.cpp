@@ -34,9 +34,10 @@ struct Contestant {
   bool has_server = false;
   TrainingMode mode = TrainingMode::moshpit_sgd;
 };
-constexpr std::array contestants{
-    Contestant{"fedavg", "FedAvg (server)", true}, Contestant{"moshpit_sgd", "Moshpit SGD"},
-    Contestant{"outer", "outer optimizer", false, TrainingMode::outer}};
+constexpr std::array contestants{Contestant{"fedavg", "FedAvg (server)", true},
+                                 Contestant{"moshpit_sgd", "Moshpit SGD"},
+                                 Contestant{"outer", "outer optimizer", false, TrainingMode::outer},
+                                 Contestant{"auto", "auto mode", false, TrainingMode::automatic}};
 
 // All runs of one contestant.
 struct Record : FederatedRuns {
@@ -196,7 +197,8 @@ nlohmann::json report(const FederatedExperiment& options, const std::vector<Reco
           {"accuracy_fedavg", records[0].accuracy()},
           {"accuracy_moshpit", records[1].accuracy()},
           {"difference", records[1].accuracy() - records[0].accuracy()},
-          {"difference_outer", records[2].accuracy() - records[0].accuracy()}};
+          {"difference_outer", records[2].accuracy() - records[0].accuracy()},
+          {"difference_auto", records[3].accuracy() - records[0].accuracy()}};
 }
 
 Result<Dataset> load(const FederatedExperiment& options) {

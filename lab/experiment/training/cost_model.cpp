@@ -21,6 +21,7 @@ class CostModel {
   }
 
   double steps_per_second(Method method) const {
+    const double sent = vector() * bits_per_value(gossip_codec(method)) / 32;
     switch (method) {
       case Method::all_reduce:
         return devices() / (step_ + longest_delay(devices()) + ring());
@@ -40,11 +41,13 @@ class CostModel {
       case Method::push_sum_two:
         return period_ * devices() / (period_ * step_ + delay() + 2 * vector());
       case Method::push_sum_overlapped:
-        return period_ * devices() / std::max(period_ * step_, delay() + vector());
+      case Method::push_sum_int8:
+        return period_ * devices() / std::max(period_ * step_, delay() + sent);
       case Method::push_sum_two_overlapped:
         return period_ * devices() / std::max(period_ * step_, delay() + 2 * vector());
       case Method::pair_gossip:
-        return at_their_own_pace(delay() + vector());
+      case Method::pair_gossip_int8:
+        return at_their_own_pace(delay() + sent);
       case Method::moshpit:
         return called_by_the_fastest(group_round(square_for(cluster_.devices.size())));
       case Method::moshpit_small_overlapped:

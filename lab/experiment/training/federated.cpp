@@ -89,8 +89,10 @@ class Federation {
 
 RunPlan Federation::run_plan(const TrainedModel& model) const {
   RunPlan plan = plan_for(model, plan_.mode);
-  plan.grid = Grid::fitting(plan_.peers, side);
+  const bool is_auto = plan_.mode == TrainingMode::automatic;
+  plan.grid = Grid::fitting(plan_.peers, is_auto ? plan.largest_group : side);
   plan.model = "federated";
+  if (is_auto) return plan;
   plan.period = plan_.period;
   if (plan_.mode == TrainingMode::moshpit_sgd) plan.overlap = plan_.period;
   plan.outer_momentum = 0.9;  // as DiLoCo has it

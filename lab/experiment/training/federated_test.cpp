@@ -52,6 +52,12 @@ TEST(Federated, PeersComeAndGoAndLearnAsMuchAsWithAServer) {
   }
 }
 
+TEST(Federated, TheDefaultModeLearnsAsMuchAsWithAServer) {
+  FederatedPlan plan = small();
+  plan.mode = TrainingMode::automatic;
+  EXPECT_LT(lead_of_the_server(plan, draw_digits()), 0.01);
+}
+
 // Peers with one or two classes each that never averaged would know no others.
 TEST(Federated, OneSidedDataAreLearntByAll) {
   const Dataset digits = draw_digits();

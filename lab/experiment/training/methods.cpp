@@ -35,6 +35,8 @@ const std::array<MethodDescription, method_count> methods{{
     {Method::push_sum_overlapped, "sgp-1-overlap", "SGP, 1 peer, overlap", true},
     {Method::push_sum_two_overlapped, "sgp-2-overlap", "SGP, 2 peers, overlap", true},
     {Method::pair_gossip, "ad-psgd", "AD-PSGD", true},
+    {Method::push_sum_int8, "sgp-1-overlap-int8", "SGP, overlap, int8"},
+    {Method::pair_gossip_int8, "ad-psgd-int8", "AD-PSGD, int8"},
     {Method::moshpit, "moshpit-sgd", "Moshpit SGD", false, true, true},
     {Method::moshpit_small_overlapped, "moshpit-sgd-small-overlap", "Moshpit, small, overlap",
      false, true, true},
@@ -53,6 +55,7 @@ TrainingResult run_method(Method method, const Cluster& cluster, const TrainingP
                           Model& model, const Dataset& dataset) {
   const std::size_t servers = method == Method::parameter_server ? 1 : 0;
   TrainingWorld world(cluster, plan, model, dataset, servers);
+  world.wires().send_in(gossip_codec(method));
   TrainingResult result;
   switch (method) {
     case Method::all_reduce:
@@ -80,12 +83,14 @@ TrainingResult run_method(Method method, const Cluster& cluster, const TrainingP
       PushSumSgd(world, {2, false}).run();
       break;
     case Method::push_sum_overlapped:
+    case Method::push_sum_int8:
       PushSumSgd(world, {1, true}).run();
       break;
     case Method::push_sum_two_overlapped:
       PushSumSgd(world, {2, true}).run();
       break;
     case Method::pair_gossip:
+    case Method::pair_gossip_int8:
       PairGossipSgd(world).run();
       break;
     case Method::moshpit:

@@ -23,6 +23,8 @@ enum class Method : std::uint8_t {
   push_sum_overlapped,
   push_sum_two_overlapped,
   pair_gossip,
+  push_sum_int8,  // to one peer, overlapped
+  pair_gossip_int8,
   moshpit,
   moshpit_small_overlapped,  // in groups as small as the grid allows
   moshpit_overlapped,
@@ -35,20 +37,26 @@ struct MethodDescription {
   Method method;
   std::string_view word;   // for machines
   std::string_view title;  // for a person
-  bool is_gossip = false;  // averages with neighbours only, and no group
+  bool is_gossip = false;  // as in the paper: in fp32, with neighbours only
   // And not gradients: then there may be several local steps from one communication to the next.
   bool averages_parameters = true;
   bool is_moshpit = false;
   bool is_all_reduce = false;  // of all, in every step
 };
 
-constexpr std::size_t method_count = 17;
+constexpr std::size_t method_count = 19;
 extern const std::array<MethodDescription, method_count> methods;
 
 const MethodDescription& describe(Method method);
 
 inline bool is_push_sum(const MethodDescription& one) {
   return one.method >= Method::push_sum && one.method <= Method::push_sum_two_overlapped;
+}
+
+// Gossip peers share no anchor, so they round whole parameters, which need more bits than changes.
+inline Codec gossip_codec(Method method) {
+  const bool rounds = method == Method::push_sum_int8 || method == Method::pair_gossip_int8;
+  return rounds ? Codec::int8 : Codec::fp32;
 }
 
 struct TrainingResult {

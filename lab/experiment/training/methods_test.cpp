@@ -139,6 +139,25 @@ TEST(Ring, BeginsAnewUntilNobodyFails) {
   EXPECT_NEAR(sum / times, std::pow(0.9, -8.0), 0.1);
 }
 
+TEST(Gossip, InInt8KeepsTheSumAndIsFaster) {
+  for (const bool in_pairs : {true, false}) {
+    const auto seconds_in = [in_pairs](Codec codec) {
+      TestTraining test(4, only_averaging(4));
+      test.cluster.vector_bytes *= 100;
+      test.world.wires().send_in(codec);
+      EXPECT_EQ(test.world.wires().as_sent({1, 0.3F})[1] == 0.3F, codec == Codec::fp32);
+      test.scatter();
+      const double before = test.sum(0);
+      in_pairs ? PairGossipSgd(test.world).run() : PushSumSgd(test.world, {1, true}).run();
+      EXPECT_NEAR(test.sum(0), before, 1e-4);
+      return seconds(test.world.timeline().now() - Time{});
+    };
+    const double ratio = seconds_in(Codec::int8) / seconds_in(Codec::fp32);
+    // The passive devices of AD-PSGD never wait.
+    EXPECT_LT(ratio, in_pairs ? 1 : 0.3);
+  }
+}
+
 TEST(LocalSgd, KeepsTheMeanAndEndsWithOneModel) {
   TrainingPlan plan = only_averaging(1);
   plan.period = 4;

@@ -74,7 +74,8 @@ void PairGossipSgd::serve_next(std::size_t passive) {
   const std::size_t active = own.in_line.front();
   own.in_line.pop_front();
   // Both send what they have now, each on two wires of its own.
-  auto change = half_difference(world_.parameters(active), world_.parameters(passive));
+  auto change = half_difference(world_.wires().as_sent(world_.parameters(active)),
+                                world_.wires().as_sent(world_.parameters(passive)));
   world_.wires().send(active, passive, [this, active, passive, change = std::move(change)] {
     exchange(active, passive, change);
   });

@@ -53,7 +53,10 @@ void PushSumSgd::send_shares(std::size_t device) {
   const double kept = 1.0 / static_cast<double>(options_.peers + 1);
   for (float& value : values) value *= static_cast<float>(kept);
   world_.weight(device) *= kept;
-  const Share share{values, world_.weight(device)};
+  const Share share{world_.wires().as_sent(values), world_.weight(device)};
+  // The sender keeps the rounding errors, so the sum of all devices stays the same.
+  for (std::size_t k = 0; k < values.size(); ++k)
+    values[k] += static_cast<float>(options_.peers) * (values[k] - share.values[k]);
   world_.timeline().after(world_.wires().draw_round_delay(), [this, device, round, share] {
     for (std::size_t which = 0; which < options_.peers; ++which) {
       const std::size_t to = target(device, round, which);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/codec_traits.hpp"
+#include "codec/codec.hpp"
 #include "sim/exponential.hpp"
 
 namespace moshpit {
@@ -14,8 +16,15 @@ Wires::Wires(const Cluster& cluster, Timeline& timeline, Random random, std::siz
       up_free_(cluster.devices.size() + more_hosts),
       down_free_(cluster.devices.size() + more_hosts) {}
 
+std::vector<float> Wires::as_sent(std::vector<float> values) const {
+  Bytes bytes(encoded_size(codec_, values.size()));
+  if (encode(codec_, values, bytes)) decode(codec_, bytes, values.size(), 0, values);
+  return values;
+}
+
 void Wires::send(std::size_t from, std::size_t to, std::function<void()> there) {
-  const Duration takes = from_seconds(cluster_.vector_bytes / cluster_.bytes_per_second);
+  const double bytes = cluster_.vector_bytes * bits_per_value(codec_) / 32;
+  const Duration takes = from_seconds(bytes / cluster_.bytes_per_second);
   const Time leaves = std::max(timeline_.now(), up_free_[from]);
   up_free_[from] = leaves + takes;
   timeline_.at(leaves + draw_latency(), [this, to, takes, there = std::move(there)]() mutable {

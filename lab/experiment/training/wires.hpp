@@ -12,6 +12,7 @@
 #include "base/random.hpp"
 #include "lab/experiment/training/cluster.hpp"
 #include "lab/experiment/training/timeline.hpp"
+#include "moshpit/codec.hpp"
 #include "moshpit/time.hpp"
 
 namespace moshpit {
@@ -21,6 +22,10 @@ class Wires {
   // `more_hosts`: so many beside the devices, with the same lines. Both references must outlive
   // this.
   Wires(const Cluster& cluster, Timeline& timeline, Random random, std::size_t more_hosts = 0);
+
+  void send_in(Codec codec) { codec_ = codec; }
+  // What the receiver of these values gets.
+  std::vector<float> as_sent(std::vector<float> values) const;
 
   // Sends a vector; `there` is called when its last byte has come.
   void send(std::size_t from, std::size_t to, std::function<void()> there);
@@ -35,6 +40,7 @@ class Wires {
   const Cluster& cluster_;
   Timeline& timeline_;
   Random random_;
+  Codec codec_ = Codec::fp32;
   std::vector<Time> up_free_;
   std::vector<Time> down_free_;
 };
