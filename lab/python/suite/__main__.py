@@ -22,7 +22,7 @@ from compare import command
 from compare.setting import Failure
 from compare.tasks import read
 
-from suite import language, report, synthetic
+from suite import language, report, synthetic, vision
 from suite.peers import train_with_peers
 from suite.task import ALONE, FLEETS, Task, train_in_one_process
 
@@ -37,8 +37,9 @@ def _parse() -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--fleets", nargs="+", choices=FLEETS, default=["equal"], help="default: equal")
-    add("--tasks", nargs="+", choices=[*_GENERATED, *_WITH_TEXT], default=_NAMES, metavar="TASK",
-        help=f"default: {', '.join(_NAMES)}, which downloads a model of 90 MB")
+    add("--tasks", nargs="+", choices=[*_GENERATED, *_WITH_TEXT, "resnet"], default=_NAMES,
+        metavar="TASK", help=f"default: {', '.join(_NAMES)}, which downloads a model of 90 MB; "
+                             "resnet is a short fine-tuning of ResNet-18")
     add("--different-data", dest="tasks", action="store_const", const=[*synthetic.DIFFERENT_DATA],
         help=f"the tasks in which each peer has other data: {', '.join(synthetic.DIFFERENT_DATA)}")
     add("--seeds", nargs="+", type=command.at_least(0, int), default=[1], help="default: 1")
@@ -53,7 +54,7 @@ def _load(name: str, options: argparse.Namespace) -> Task:
     if name in _WITH_TEXT:
         task = _WITH_TEXT[name](read(options.text) if options.text else language.default_text())
     else:
-        task = _GENERATED[name]
+        task = vision.short_fine_tuning() if name == "resnet" else _GENERATED[name]
     return task._replace(lr=task.lr * options.lr_factor)
 
 
