@@ -77,7 +77,7 @@ PassOrder AutoTraining::pack_order(std::uint32_t fragment, Time now, bool is_ask
                                                         : codec_for(fragment, now),
           .seed = static_cast<std::uint32_t>(seeds_.next()),
           .copies_weights = may_be_alone,
-          .notes_zeros = is_last || timetable_.saves_work()};
+          .notes_zeros = is_last || timetable_.may_be_last_pack()};
 }
 
 std::size_t AutoTraining::exchange(Time now) {

@@ -47,7 +47,7 @@ void MomentSharing::submit(Submission& submission, double weight) const {
   submission.moments = own_;
   // A peer without weight would start a round in which nobody has any.
   tempo.moments = weight > 0 ? static_cast<std::uint32_t>(own_.size()) : 0;
-  tempo.moment_scale = static_cast<float>(scale_of(own_));
+  tempo.moment_scale = static_cast<float>(own_scale_);
   tempo.lacks_moments = !has_shared_;
   tempo.delays_moments = weight > 0 && own_.empty();
 }
@@ -73,10 +73,11 @@ void MomentSharing::take_mean(const Values& mean, const Tempo& group) {
   const double of_mean = scale_of(mean);
   std::vector<float> taken = mean.copied();
   wanted_emphasis_ = 1;
-  if (group.drifts && group.moment_scale > 0 && of_mean > 0) {
-    const double scale = std::max<double>(scale_of(own_), group.moment_scale);
+  const double usual = group.moment_scale;
+  if (group.drifts && of_mean > 0 && of_mean <= largest_rise * usual) {
+    const double scale = std::clamp(own_scale_, usual, largest_emphasis * largest_emphasis * usual);
     for (float& value : taken) value = static_cast<float>(value * (scale / of_mean));
-    wanted_emphasis_ = std::sqrt(scale / group.moment_scale);
+    wanted_emphasis_ = std::sqrt(scale / usual);
   }
   const double own = norm_of(own_);
   if (own == 0 || norm_of(taken) <= largest_rise * own) mean_ = std::move(taken);
@@ -94,10 +95,12 @@ void MomentSharing::exchange() {
   if (model_.has_failed() || !is_due()) return;
   if (!all_finite(moments.summary)) std::ranges::fill(moments.summary, 0.0F);
   own_ = std::vector<float>(moments.summary.begin(), moments.summary.end());
+  own_scale_ = scale_of(own_);
 }
 
 void MomentSharing::restart() {
   own_ = mean_ = {};
+  own_scale_ = 0;
   emphasis_ = wanted_emphasis_ = 1;
   has_shared_ = false;
 }

@@ -44,6 +44,7 @@ class MomentSharing {
   const TrainedModel& model_;
   Values own_;
   Values mean_;
+  double own_scale_ = 0;  // of the latest summary; a listener may get a mean before the next one
   double emphasis_ = 1;
   double wanted_emphasis_ = 1;
   std::uint64_t position_ = 0;   // as the groups have agreed on it

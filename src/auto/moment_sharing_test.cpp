@@ -28,8 +28,9 @@ TEST(MomentSharing, APeerWithFarLargerGradientsDoesNotStallTheOthers) {
   EXPECT_FALSE(takes_a_mean_of(1000));
 }
 
-// The scale of the moments and the emphasis, so many steps after a mean of 3 with a median of 1.
-std::pair<float, float> after_a_mean(float own, bool drifts, std::uint64_t steps = 1000) {
+// The scale of the moments and the emphasis, so many steps after a mean with a median of 1.
+std::pair<float, float> after_a_mean(float own, bool drifts, std::uint64_t steps = 1000,
+                                     float mean = 3) {
   std::vector<float> summary(4, own);
   TrainedModel model;
   model.second_moments = {summary, [] {}, [] {}};
@@ -41,7 +42,7 @@ std::pair<float, float> after_a_mean(float own, bool drifts, std::uint64_t steps
                                     .lacks_moments = step == 0,
                                     .moment_scale = 1,
                                     .drifts = drifts};
-    if (step == 1) review.moments = std::vector<float>(4, 3);
+    if (step == 1) review.moments = std::vector<float>(4, mean);
     sharing.step_ended(review);
     sharing.exchange();
   }
@@ -53,6 +54,8 @@ TEST(MomentSharing, WithDifferentDataLargeGradientsGiveWeightAndNotLongerSteps) 
   EXPECT_EQ(after_a_mean(0.5F, true), std::pair(1.0F, 1.0F));
   EXPECT_EQ(after_a_mean(9, false), std::pair(3.0F, 1.0F));
   EXPECT_LT(after_a_mean(9, true, 10).second, 1.5F);
+  EXPECT_EQ(after_a_mean(100, true), std::pair(16.0F, 4.0F));
+  EXPECT_EQ(after_a_mean(1000, true, 1000, 250).second, 1) << "it sums its loss";
 }
 
 }  // namespace

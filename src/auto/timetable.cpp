@@ -158,6 +158,16 @@ double Timetable::samples_until(Time now) const {
                         : samples_ - latest_batch_ * (1 - seconds(since) / seconds(usual));
 }
 
+// Peers that drift are far apart, so noise in their weights would shake the mean. A pause or an
+// outage is no noise, and its samples count as they are.
+double Timetable::steady_weight(std::uint32_t fragment, double samples) {
+  if (samples <= 0) return 0;
+  TurnMean& usual = usual_samples_[fragment];
+  if (samples > 2 * usual.value() || usual.value() > 2 * samples) usual = {};
+  usual.add(samples);
+  return drifts() ? usual.value() : samples;
+}
+
 double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   latest_fragment_ = fragment;
   under_way_.push_back(fragment);
@@ -168,9 +178,7 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   if (turns_[fragment].local_steps > 0) periods_.add(seconds(now - turns_[fragment].began));
   const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
   local_steps_given_ = std::max(local_steps_given_, local_steps_ - change.steps_ahead());
-  // Peers that drift are far apart, so noise in their weights would shake the mean.
-  const double usual = usual_samples_[fragment].add(samples);
-  return std::max(drifts() && samples > 0 ? usual : samples,
+  return std::max(steady_weight(fragment, samples),
                   least_share_of_samples * latest_batch_ * static_cast<double>(turn.steps));
 }
 
@@ -182,17 +190,23 @@ Tempo Timetable::tempo(std::uint32_t fragment, Time now) const {
   return own;
 }
 
-// Peers that drift would lose more without averages than they correct.
-bool Timetable::saves_work() const {
+bool Timetable::is_near_the_end() const {
   const double period = cadence().value_or(Cadence()).period_in_steps();
-  return has_company() && !drifts() &&
-         saves_work_for_the_end(position_.steps(), position_.last_step(), period);
+  return has_company() && saves_work_for_the_end(position_.steps(), position_.last_step(), period);
+}
+
+// Peers that drift would lose more without averages than they correct.
+bool Timetable::saves_work() const { return is_near_the_end() && !drifts(); }
+
+bool Timetable::may_be_last_pack() const {
+  return saves_work() || (is_near_the_end() && meter_.longest_local_step() >= wait_for_batch());
 }
 
 // Peers that drift keep the proportions of the turns before, at the size of about one step.
 double Timetable::last_weight(std::uint32_t fragment, double samples) const {
   const double usual = usual_samples_[fragment].value() * position_.batch_share();
-  if (!drifts() || usual <= 0) return samples;
+  if (!drifts()) return samples;
+  if (usual <= 0) return latest_batch();
   return usual / std::max(1.0, cadence().value_or(Cadence()).period_in_steps());
 }
 

@@ -61,6 +61,8 @@ class Timetable {
   Tempo tempo(std::uint32_t fragment, Time now) const;
   // Whether that turn is to leave the work waiting, for the last average.
   bool saves_work() const;
+  // Whether this peer may be too late to pack again before the last average.
+  bool may_be_last_pack() const;
   // Of so many samples in the last average.
   double last_weight(std::uint32_t fragment, double samples) const;
   // For the caller to end its batch, and to pack its last work.
@@ -95,6 +97,8 @@ class Timetable {
 
  private:
   bool drifts() const { return agreed_ && agreed_->drifts; }
+  double steady_weight(std::uint32_t fragment, double samples);
+  bool is_near_the_end() const;
   bool has_steps_to_report(std::uint32_t fragment) const;
   void measure(const StepOutcome& outcome, Duration computing);
   Duration period() const;

@@ -56,17 +56,13 @@ double step_ratio(std::span<const Provenance> members, const Provenance& member,
   return ratios.empty() ? 0 : lower_median(ratios);
 }
 
-double limit_among_equals(std::span<const Provenance> members) {
-  return std::max(least_influence_limit, static_cast<double>(members.size()) - 1);
-}
-
 // A peer that alone has some of the data comes to rest where its change cancels those of all
 // others, so it may be as large as theirs together. A faster peer's is larger as well: while the
 // learning rate rises, the slow peers' latest updates were made with a lower one.
 Influence limit_of(std::span<const Provenance> members, std::size_t member) {
   // A run's last average has no tempo, and only members with strikes are still bounded in it.
   if (!members[member].tempo && !members[member].is_mean && members[member].strikes > 0)
-    return {limit_among_equals(members)};
+    return {std::max(least_influence_limit, static_cast<double>(members.size()) - 1)};
   if (!is_first_contribution(members[member])) return {};
   const Tempo& own = *members[member].tempo;
   std::vector<double> batches;
@@ -110,8 +106,8 @@ double emphasis_of(std::span<const Provenance> members, std::size_t member, doub
   const Provenance& own = members[member];
   if (own.emphasis <= 1 || is_on_probation(own.strikes) || has_odd_setup(members, own.setup))
     return 1;
-  const double room = limit_among_equals(members) / std::max(1.0, update_ratio);
-  return std::clamp<double>(room, 1, own.emphasis);
+  const double room = update_ratio > 0 ? limit_of(members, member).limit / update_ratio : HUGE_VAL;
+  return std::clamp(room, 1.0, std::min<double>(own.emphasis, largest_emphasis));
 }
 
 // Updates beyond the limit alone never begin a probation: other data can cause them for long.

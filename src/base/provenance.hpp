@@ -43,6 +43,9 @@ inline constexpr std::size_t optimizer_settings_limit = 200;
 // A batch that is so many times the usual one is taken for a count of tokens, not of samples.
 inline constexpr double miscounted_batch_ratio = 100;
 
+// Of Provenance::emphasis. Beyond it, larger gradients make longer steps.
+inline constexpr double largest_emphasis = 4;
+
 // What the peers of an auto run tell each other. Each round combines it over the group.
 struct Tempo {
   Costs costs;
@@ -58,7 +61,7 @@ struct Tempo {
   bool all_end = false;    // as Provenance::ends_run
   bool is_edited = false;  // it waits to share what its script has done to the weights
   float batch = 0;         // its usual samples in a local step; the group takes the most
-  float moment_scale = 0;  // the mean of Submission::moments; the group takes the upper median
+  float moment_scale = 0;  // the mean of its latest summary; the group takes the upper median
   bool drifts = false;     // its data differ; holds for the group if it holds for a quarter
 };
 
