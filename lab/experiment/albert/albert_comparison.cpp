@@ -59,6 +59,11 @@ AlbertComparison compare(const AlbertRuns& runs, const Fleet& fleet,
   add("moshpit_waiting", "Moshpit", runs.waiting, predicted_swarm(fleet, lesson, false));
   add("all_reduce", "AR-SGD on the peers", on_peers_all_reduced(runs.alone, fleet, absences),
       predicted_all_reduced(fleet));
+  if (!runs.in_auto_mode.empty()) {
+    add("moshpit_auto", "Moshpit, auto mode", runs.in_auto_mode, predicted_in_auto_mode(fleet));
+    comparison.speedup_auto = ratio(comparison.methods[0].reached,
+                                    comparison.methods.back().reached, &LossPoint::seconds);
+  }
   const auto& machine = comparison.methods[0].reached;
   const auto& moshpit = comparison.methods[1].reached;
   comparison.speedup = ratio(machine, moshpit, &LossPoint::seconds);

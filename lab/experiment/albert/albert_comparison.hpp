@@ -30,11 +30,12 @@ struct AlbertAtSpeed {
 
 struct AlbertComparison {
   double target = 0;  // the loss of the machine after most of its steps
-  // The machine, Moshpit overlapped, Moshpit waiting, AR-SGD on the peers.
+  // The machine, Moshpit overlapped, Moshpit waiting, AR-SGD on the peers, and auto mode if it ran.
   std::vector<AlbertMethod> methods;
   std::optional<double> speedup;     // the machine's time to the target by Moshpit's, overlapped
   std::optional<double> cost_ratio;  // the same of dollars
   std::vector<AlbertAtSpeed> speeds;
+  std::optional<double> speedup_auto;
 };
 
 // What was learnt. Curves of the swarm have their seconds and dollars; that of one process has
@@ -44,6 +45,7 @@ struct AlbertRuns {
   LossCurve overlapped;
   LossCurve waiting;
   std::vector<std::pair<double, LossCurve>> at_speeds;  // overlapped
+  LossCurve in_auto_mode{};
 };
 
 // The target is the machine's loss when this share of its steps is made, so that whoever learns a

@@ -69,6 +69,8 @@ double predicted_swarm(const Fleet& fleet, const Lesson& lesson, bool overlapped
   return steps * fleet.charged_batch / took;
 }
 
+double predicted_in_auto_mode(const Fleet& fleet) { return fleet.charged_batch / computing(fleet); }
+
 double predicted_all_reduced(const Fleet& fleet) {
   const auto peers = static_cast<double>(fleet.peers.size());
   const double step = computing(fleet) + ring_seconds(peers, fleet.gradient_bytes(),

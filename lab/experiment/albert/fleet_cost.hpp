@@ -16,10 +16,12 @@ namespace moshpit {
 //                   a round; the same for a check, A, with 6 S, or with 0 if all peers fit into one
 //                   group. One of n steps is a check: (n-1) B / ((n-1) max(c, a) + max(0, A - c))
 //                   if it overlaps, and (n-1) B / ((n-1) (c + a) + A) if it waits.
+//   auto mode       p v
 //   AR-SGD          T = B / (p v) + 2 (S / b + N L);  B l / (exp(l T) - 1): a step begins anew
 //                   whenever somebody is taken
 double predicted_on_machine(const Fleet& fleet);
 double predicted_swarm(const Fleet& fleet, const Lesson& lesson, bool overlapped);
+double predicted_in_auto_mode(const Fleet& fleet);
 double predicted_all_reduced(const Fleet& fleet);
 
 }  // namespace moshpit

@@ -43,6 +43,8 @@ class Swarm {
     std::uint64_t lives = 0;
   };
 
+  bool is_auto() const { return plan_.mode == TrainingMode::automatic; }
+  double loss_of(const Peer& peer);
   sim::NetworkModel network();
   RunPlan run_plan();
   void add_hosts();
@@ -84,9 +86,13 @@ sim::NetworkModel Swarm::network() {
 }
 
 RunPlan Swarm::run_plan() {
-  RunPlan plan = plan_for(probe_->trained(TrainingMode::collective), TrainingMode::collective);
-  plan.grid = Grid::fitting(fleet_.peers.size(), largest_group);
+  RunPlan plan = plan_for(probe_->trained(plan_.mode), plan_.mode);
+  plan.grid = Grid::fitting(fleet_.peers.size(), is_auto() ? plan.largest_group : largest_group);
   plan.model = probe_->name();
+  if (is_auto()) {
+    plan.steps = steps_for(plan, 2 * lesson_.steps);  // it is stopped in the middle, as all are
+    return plan;
+  }
   plan.target_batch = static_cast<double>(lesson_.batch);
   plan.overlap = plan_.overlap;
   plan.state_every = state_every;
@@ -106,8 +112,8 @@ void Swarm::add_hosts() {
 
 void Swarm::start(std::size_t index, bool late) {
   Peer& peer = peers_[index];
-  peer.study =
-      std::make_unique<SwarmStudy>(fleet_, index, peer.lives++, lesson_, source_, outcome_.samples);
+  peer.study = std::make_unique<SwarmStudy>(fleet_, index, peer.lives++, lesson_, source_,
+                                            outcome_.samples, plan_.mode);
   sim::Host& host = world_.host(index);
   sim::TraineeOptions options;
   const RunId run{Hasher().add(as_bytes("albert")).add(plan_.seed).digest()};
@@ -159,11 +165,13 @@ std::size_t Swarm::there() const {
 
 void Swarm::on_step(std::size_t index, const StepReport& report) {
   Peer& peer = peers_[index];
-  const Training& training = peer.trainee->training();
   if (report.rounds.empty()) return;
   tally_rounds(report);
   outcome_.steps = std::max(outcome_.steps, report.step);
-  if (training.standing() != Training::Standing::newcomer && peer.came_back) {
+  const bool has_state = is_auto()
+                             ? peer.trainee->shared().work() > 0
+                             : peer.trainee->training().standing() != Training::Standing::newcomer;
+  if (has_state && peer.came_back) {
     peer.came_back = false;
     ++outcome_.returns_with_state;
   }
@@ -172,15 +180,24 @@ void Swarm::on_step(std::size_t index, const StepReport& report) {
 
 void Swarm::look_at(std::size_t index, std::uint64_t step) {
   made_.erase(made_.begin(), made_.lower_bound(step > 8 ? step - 8 : 0));
-  const std::uint64_t made = optimizer_steps(step);
+  const std::uint64_t made =
+      is_auto() ? peers_[index].trainee->auto_training().position() : optimizer_steps(step);
   const bool due = made / lesson_.evaluate_every > steps_made_ / lesson_.evaluate_every;
   if (made <= steps_made_) return;
   steps_made_ = made;
   if (!due && made < lesson_.steps) return;
   const double now = elapsed();
   outcome_.curve.push_back({made, outcome_.samples.trained, now,
-                            dollars_until(fleet_, absences_, now),
-                            peers_[index].study->learner().evaluate().loss});
+                            dollars_until(fleet_, absences_, now), loss_of(peers_[index])});
+}
+
+// In auto mode the run's model is the anchor, and not a peer's own weights.
+double Swarm::loss_of(const Peer& peer) {
+  if (!is_auto()) return peer.study->learner().evaluate().loss;
+  probe_->begin(lesson_.seed);
+  const std::span<float> weights = probe_->trained(plan_.mode).parameters;
+  std::copy_n(peer.trainee->state().begin(), weights.size(), weights.begin());
+  return probe_->evaluate().loss;
 }
 
 void Swarm::tally_rounds(const StepReport& report) {

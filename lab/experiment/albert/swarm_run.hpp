@@ -1,5 +1,5 @@
 // The peers of the fleet train together as the product does it: each is a Participant in the
-// simulated world, in the collective mode. Gradients are real; a batch takes as long as the charged
+// simulated world, in collective or auto mode. Gradients are real; a batch takes as long as the charged
 // model's on the peer's device, and bytes as long as the charged model's on its line. Peers are
 // killed when they are taken, and come back as strangers that download the state.
 #pragma once
@@ -11,6 +11,7 @@
 #include "lab/experiment/albert/lesson.hpp"
 #include "lab/experiment/albert/loss_curve.hpp"
 #include "moshpit/codec.hpp"
+#include "moshpit/run_plan.hpp"
 
 namespace moshpit {
 
@@ -37,7 +38,8 @@ struct SwarmOutcome {
 struct SwarmPlan {
   // Batches that may go on beside an averaging step: 0 waits for it.
   std::uint32_t overlap = 0;
-  std::uint64_t seed = 1;  // of the world
+  std::uint64_t seed = 1;                        // of the world
+  TrainingMode mode = TrainingMode::collective;  // or automatic, which ignores the overlap
 };
 
 // Requires: at least two peers, lesson.batch > 0. The absences outlast the run.

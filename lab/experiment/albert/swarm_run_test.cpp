@@ -53,6 +53,16 @@ TEST(SwarmRun, WhatPreemptedPeersHadIsLostAndNotCounted) {
   EXPECT_GT(last.dollars, 0.5 * fleet.peers_dollars_per_hour() * last.seconds / 3600);
 }
 
+TEST(SwarmRun, InAutoModeNobodyWaitsAndPreemptedPeersReturn) {
+  const Fleet fleet = small_fleet(12);
+  const SwarmOutcome outcome = run_swarm(fleet, draw_absences(fleet, 1h, 3), small_lesson(),
+                                         {.mode = TrainingMode::automatic}, cheap_learner, always);
+  const LossPoint& last = outcome.curve.back();
+  EXPECT_GT(outcome.returns_with_state, 3u);
+  EXPECT_LT(last.loss, 0.1 * outcome.curve.front().loss);
+  EXPECT_NEAR(last.samples / last.seconds / predicted_in_auto_mode(fleet), 1, 0.25);
+}
+
 TEST(SwarmRun, IsTheSameTwice) {
   const Fleet fleet = small_fleet(6);
   Lesson lesson = small_lesson();

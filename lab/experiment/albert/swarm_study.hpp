@@ -22,7 +22,7 @@ class SwarmStudy final : public sim::Study {
   // `life`: how often the peer was there before; each has an order of its own. References must
   // outlive this.
   SwarmStudy(const Fleet& fleet, std::size_t peer, std::uint64_t life, const Lesson& lesson,
-             const LearnerSource& source, SampleTally& tally);
+             const LearnerSource& source, SampleTally& tally, TrainingMode mode);
 
   // By whose clock the rate goes. It is there whenever this one works. `on_settled`: its step was
   // settled, and what became of the samples is tallied.
@@ -31,7 +31,7 @@ class SwarmStudy final : public sim::Study {
     on_settled_ = std::move(on_settled);
   }
 
-  TrainedModel trained() override { return learner_->trained(TrainingMode::collective); }
+  TrainedModel trained() override { return learner_->trained(mode_); }
   double work() override;
   Duration takes() override { return batch_takes_; }
   void handed_over(const StepRequest& request) override;
@@ -45,6 +45,7 @@ class SwarmStudy final : public sim::Study {
 
  private:
   const Lesson& lesson_;
+  TrainingMode mode_;
   std::unique_ptr<Learner> learner_;
   std::size_t batch_;
   Duration batch_takes_;

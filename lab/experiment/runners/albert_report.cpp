@@ -121,7 +121,8 @@ AlbertFindings find_out(const AlbertOutcomes& outcomes, const Fleet& fleet,
   AlbertRuns runs{outcomes.alone,
                   outcomes.overlapped.curve,
                   outcomes.waiting.curve,
-                  {{slower_speed, outcomes.slower.curve}, {faster_speed, outcomes.faster.curve}}};
+                  {{slower_speed, outcomes.slower.curve}, {faster_speed, outcomes.faster.curve}},
+                  outcomes.in_auto_mode.curve};
   return {compare(runs, fleet, absences, lesson), outcomes.overlapped, outcomes.waiting};
 }
 
@@ -130,7 +131,10 @@ std::string albert_text(const AlbertFindings& found) {
              "The target is the single machine's loss after {:.0f} % of its steps: {:.3f}. Times "
              "are simulated.\n\n",
              100 * target_share, found.comparison.target) +
-         table(found.comparison) + "\n" + comparison_sentences(found.comparison) +
+         table(found.comparison) +
+         fmt::format("\nSpeed-up of auto mode: {}. In collective mode:\n",
+                     ratio_of(found.comparison.speedup_auto)) +
+         comparison_sentences(found.comparison) +
          swarm_sentences("Moshpit, overlap", found.overlapped) +
          swarm_sentences("Moshpit", found.waiting) + speeds_text(found.comparison);
 }
@@ -149,6 +153,7 @@ json albert_json(const AlbertFindings& found) {
   return {{"event", "albert"},
           {"target_loss", comparison.target},
           {"speedup", or_null(comparison.speedup)},
+          {"speedup_auto", or_null(comparison.speedup_auto)},
           {"cost_ratio", or_null(comparison.cost_ratio)},
           {"methods", methods},
           {"other_speeds", speeds},

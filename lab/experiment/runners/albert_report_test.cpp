@@ -32,6 +32,7 @@ AlbertFindings some_findings() {
   outcomes.waiting.samples = {7000, 6400, 500, 100};
   outcomes.slower.curve = line(1280, 1, 5);
   outcomes.faster.curve = line(600, 1, 5.1);
+  outcomes.in_auto_mode.curve = line(320, 1, 5);
   return find_out(outcomes, fleet, {}, lesson);
 }
 
@@ -40,7 +41,8 @@ TEST(AlbertReport, TellsMachinesEverything) {
   EXPECT_NEAR(report.at("speedup"), 2, 0.01);
   EXPECT_NEAR(report.at("cost_ratio"), 10 * 1280.0 / 3600, 0.01);
   EXPECT_EQ(report.at("target_loss"), 5);
-  ASSERT_EQ(report.at("methods").size(), 4u);
+  ASSERT_EQ(report.at("methods").size(), 5u);
+  EXPECT_NEAR(report.at("speedup_auto"), 4, 0.01);
   EXPECT_TRUE(report["methods"][2].at("seconds_to_target").is_null());
   EXPECT_NEAR(report["methods"][1].at("seconds_to_target"), 640, 1e-9);
   ASSERT_EQ(report.at("other_speeds").size(), 2u);

@@ -19,13 +19,16 @@ struct Run {
   bool is_swarm;
   std::uint32_t overlap;
   double speed;
+  TrainingMode mode = TrainingMode::collective;
 };
 
-// The longest first.
-constexpr std::array all_runs{Run{"moshpit", true, whole_overlap, 1},
+// The main comparison first.
+constexpr std::array all_runs{Run{"moshpit, auto mode", true, 0, 1, TrainingMode::automatic},
+                              Run{"one machine", false, 0, 1},
+                              Run{"moshpit", true, whole_overlap, 1},
                               Run{"moshpit at 75 %", true, whole_overlap, slower_speed},
                               Run{"moshpit at 125 %", true, whole_overlap, faster_speed},
-                              Run{"moshpit, waiting", true, 0, 1}, Run{"one machine", false, 0, 1}};
+                              Run{"moshpit, waiting", true, 0, 1}};
 constexpr std::uint64_t percents = 100;
 // Where there is no terminal to draw a bar on, a sentence tells how far a run is.
 constexpr std::uint64_t said_every = 20;
@@ -90,7 +93,8 @@ class AlbertRunner {
   }
 
   AlbertOutcomes outcomes() const {
-    return {outcomes_[4].curve, outcomes_[0], outcomes_[3], outcomes_[1], outcomes_[2]};
+    return {outcomes_[1].curve, outcomes_[2], outcomes_[5],
+            outcomes_[3],       outcomes_[4], outcomes_[0]};
   }
 
  private:
@@ -127,7 +131,7 @@ class AlbertRunner {
       return outcome;
     }
     return run_swarm(with_peer_speed(setting_.fleet, run.speed), setting_.absences, setting_.lesson,
-                     {run.overlap, setting_.lesson.seed}, source, go_on);
+                     {run.overlap, setting_.lesson.seed, run.mode}, source, go_on);
   }
 
   const AlbertSetting& setting_;

@@ -23,6 +23,7 @@ struct AlbertOutcomes {
   SwarmOutcome waiting;
   SwarmOutcome slower;  // overlapped, devices at slower_speed
   SwarmOutcome faster;
+  SwarmOutcome in_auto_mode;
 };
 inline constexpr double slower_speed = 0.75;
 inline constexpr double faster_speed = 1.25;
