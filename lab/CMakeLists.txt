@@ -19,7 +19,9 @@ if(MOSHPIT_TESTS)
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
   add_test(NAME compare_fleet COMMAND ${Python3_EXECUTABLE} -m compare.fleet_test
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
-  moshpit_stage(lab TESTS compare_figures compare_fleet)
+  add_test(NAME worth_figures COMMAND ${Python3_EXECUTABLE} -m worth.figures_test
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
+  moshpit_stage(lab TESTS compare_figures compare_fleet worth_figures)
 endif()
 
 # Whom `moshpit bench all-reduce` compares with: programs of their own, so that moshpit never links them. Each is built if its library

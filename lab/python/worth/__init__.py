@@ -1,0 +1,1 @@
+"""script/worth: how many machines a simulated fleet is worth."""
