@@ -1,5 +1,5 @@
 // The peers of the fleet train together as the product does it: each is a Participant in the
-// simulated world, in collective or auto mode. Gradients are real; a batch takes as long as the charged
+// simulated world, collective or auto. Gradients are real; a batch takes as long as the charged
 // model's on the peer's device, and bytes as long as the charged model's on its line. Peers are
 // killed when they are taken, and come back as strangers that download the state.
 #pragma once
