@@ -248,7 +248,7 @@ std::optional<StepRequest> AutoTraining::begin_closing(Run run) {
       static_cast<double>(turns_.steps_unsent(fragment) - local_.changes()[fragment].steps_ahead());
   const bool others_began = run.newest_step > steps_begun() && step != plan_.steps;
   const double samples = timetable_.latest_batch() * std::max(1.0, steps);
-  const double weight = timetable_.last_weight(fragment, samples);
+  const double weight = timetable_.last_weight(samples);
   StepRequest request = turns_.begin({.step = step,
                                       .others_began = others_began,
                                       .samples = weight,

@@ -162,6 +162,7 @@ double Timetable::samples_until(Time now) const {
 // outage is no noise, and its samples count as they are.
 double Timetable::steady_weight(std::uint32_t fragment, double samples) {
   if (samples <= 0) return 0;
+  recent_samples_.add(samples);
   TurnMean& usual = usual_samples_[fragment];
   if (samples > 2 * usual.value() || usual.value() > 2 * samples) usual = {};
   usual.add(samples);
@@ -202,9 +203,10 @@ bool Timetable::may_be_last_pack() const {
   return saves_work() || (is_near_the_end() && meter_.longest_local_step() >= wait_for_batch());
 }
 
-// Peers that drift keep the proportions of the turns before, at the size of about one step.
-double Timetable::last_weight(std::uint32_t fragment, double samples) const {
-  const double usual = usual_samples_[fragment].value() * position_.batch_share();
+// Peers that drift keep the proportions of the turns before, at the size of about one step. The
+// very last turns are no measure, because the peers stop at different times.
+double Timetable::last_weight(double samples) const {
+  const double usual = recent_samples_.median() * position_.batch_share();
   if (!drifts()) return samples;
   if (usual <= 0) return latest_batch();
   return usual / std::max(1.0, cadence().value_or(Cadence()).period_in_steps());

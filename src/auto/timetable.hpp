@@ -64,7 +64,7 @@ class Timetable {
   // Whether this peer may be too late to pack again before the last average.
   bool may_be_last_pack() const;
   // Of so many samples in the last average.
-  double last_weight(std::uint32_t fragment, double samples) const;
+  double last_weight(double samples) const;
   // For the caller to end its batch, and to pack its last work.
   Duration wait_before_closing() const;
   void turn_ended(const StepOutcome& outcome, Duration computing);
@@ -113,6 +113,7 @@ class Timetable {
   CostMeter meter_;
   Position position_{plan_};
   RecentValues periods_{15};
+  RecentValues recent_samples_{5 * std::size_t{plan_.fragments}};  // of turns that had any
   std::vector<Turn> turns_;
   std::vector<TurnMean> usual_samples_;  // of each fragment's turns
   std::optional<Tempo> agreed_;          // in the latest step

@@ -57,13 +57,13 @@ TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
       timetable.turn_ended(outcome, 0s);
     }
     EXPECT_DOUBLE_EQ(weight, drifts ? 10 : 12);
-    EXPECT_DOUBLE_EQ(timetable.last_weight(0, 30), drifts ? 10 : 30);
     EXPECT_EQ(timetable.saves_work(), !drifts);
-    for (const double samples : {0, 10, 0, 10, 100, 10}) {  // pauses and an outage
+    for (const double samples : {0, 10, 0, 10, 100, 10, 2}) {  // pauses, an outage, an early end
       timetable.step_was_made(samples, {});
       EXPECT_DOUBLE_EQ(timetable.turn_begins(0, {}), samples);
       timetable.turn_ended(outcome, 0s);
     }
+    EXPECT_DOUBLE_EQ(timetable.last_weight(30), drifts ? 10 : 30);
     EXPECT_EQ(timetable.may_be_last_pack(), !drifts);
     for (const Duration ended : {0s, 10s}) timetable.batch_ended(1, true, Time{} + ended);
     EXPECT_TRUE(timetable.may_be_last_pack());
