@@ -38,6 +38,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::meeting:
     case Protocol::probe:
     case Protocol::relay:
+    case Protocol::fleet:
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
@@ -79,6 +80,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::meeting:
     case Protocol::probe:
     case Protocol::relay:
+    case Protocol::fleet:
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
@@ -112,6 +114,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::meeting:
     case Protocol::probe:
     case Protocol::relay:
+    case Protocol::fleet:
     case Protocol::replica:
     case Protocol::pieces:
     case Protocol::bulletin:
