@@ -41,6 +41,7 @@ add_library(moshpit_training_trials STATIC EXCLUDE_FROM_ALL ${training_sources})
 target_link_libraries(moshpit_training_trials PUBLIC moshpit_swarm)
 moshpit_precompile(moshpit_training_trials moshpit_base)
 moshpit_vectorise(training/letter_model.cpp training/stand_in_model.cpp)
+set_property(SOURCE training/letter_model.cpp APPEND PROPERTY COMPILE_OPTIONS -fno-math-errno)  # or sqrt() stays scalar
 moshpit_unity(moshpit_training_trials)
 if(MOSHPIT_TESTS AND swarm_tests)
   moshpit_test(swarm_test SOURCES ${swarm_tests} ${training_tests} LINKS moshpit_training_trials)

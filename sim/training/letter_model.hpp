@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "sim/training/moment_summary.hpp"
 
 namespace moshpit::sim {
 
@@ -34,13 +35,19 @@ class LetterModel {
   void step(std::uint64_t position);
   // The cross-entropy on the held-out text.
   double validation_loss() const;
+  // As TrainedModel::second_moments. Requires: room for 532 values.
+  void read_moments(std::span<float> summary);
+  void write_moments(std::span<const float> mean);
 
  private:
+  double correction() const;  // of the second moments' bias
+
   LetterTask task_;
   Random data_;
   std::vector<float> weights_;
   std::vector<float> first_moments_;
   std::vector<float> second_moments_;
+  MomentSummary summary_;
   double steps_ = 0;
 };
 

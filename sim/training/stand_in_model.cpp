@@ -59,8 +59,14 @@ TrainedModel StandInModel::trained() {
   model.layout = "parameter weights [" + std::to_string(weights_.size()) + "] real";
   model.gradients_are_finite = [] { return true; };
   if (!moments_.empty()) {
-    const auto read = [this] { std::ranges::fill(moments_, 1.0F); };
-    model.second_moments = SecondMoments{moments_, read, [] {}};
+    const auto read = [this] {
+      if (letters_) return letters_->read_moments(moments_);
+      std::ranges::fill(moments_, 1.0F);
+    };
+    const auto write = [this] {
+      if (letters_) letters_->write_moments(moments_);
+    };
+    model.second_moments = SecondMoments{moments_, read, write};
   }
   return model;
 }
