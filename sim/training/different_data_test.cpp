@@ -173,5 +173,27 @@ TEST(DifferentData, NewClassesAtOnePeerAreLearnt) {
   }
 }
 
+// Unless other optimizer settings explain its large updates better.
+TEST(DifferentData, AFollowerWithNewClassesIsNoOutlier) {
+  const ClassData data{
+      1.5F, [](std::size_t peer, int step) { return peer == 3 && step > 120 ? 10U : 5U; }};
+  FleetOptions options = fleet_on(data, 1, 1000);
+  options.network = slow_links();
+  options.speed_of_last_link = 0.03;
+  options.steps = 800;
+  const auto time_of_drop = [&](const char* settings, Time deadline) {
+    AutoFleet fleet(options);
+    for (std::size_t i = 0; i < 4; ++i)
+      fleet.peer(i).participant().note_optimizer_settings(i == 3 ? settings : "usual");
+    fleet.run_for(115 * FleetOptions::local_step);
+    EXPECT_TRUE(fleet.peer(3).shared().is_outside());
+    const auto is_dropped = [&] { return fleet.peer(3).auto_training().mishaps().dropped > 0; };
+    return fleet.world().run_until(is_dropped, deadline) ? fleet.world().now() : Time::max();
+  };
+  const Time dropped = time_of_drop("other", Time{} + 800 * FleetOptions::local_step);
+  ASSERT_NE(dropped, Time::max());
+  EXPECT_EQ(time_of_drop("usual", dropped + 50 * FleetOptions::local_step), Time::max());
+}
+
 }  // namespace
 }  // namespace moshpit::sim

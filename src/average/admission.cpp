@@ -5,8 +5,8 @@
 #include <limits>
 #include <utility>
 
+#include "average/influence.hpp"
 #include "average/rulings.hpp"
-#include "base/hash.hpp"
 #include "wire/provenance_messages.hpp"
 
 namespace moshpit {
@@ -56,8 +56,7 @@ Admission::Admission(const StepRequest& request, double outlier_factor)
 void Admission::introduce(AnchorNews anchors, Duration least_period,
                           std::string_view optimizer_settings) {
   Provenance& own = review_.provenance;
-  if (!optimizer_settings.empty())
-    own.setup = static_cast<std::uint16_t>(checksum(as_bytes(optimizer_settings)) | 1U);
+  own.setup = setup_of(optimizer_settings);
   own.anchors = std::move(anchors);
   if (own.tempo) own.tempo->costs = slowed_to(own.tempo->costs, least_period);
 }

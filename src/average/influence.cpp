@@ -4,6 +4,7 @@
 #include <cmath>
 #include <vector>
 
+#include "base/hash.hpp"
 #include "base/norms.hpp"
 
 namespace moshpit {
@@ -84,7 +85,18 @@ Influence limit_of(std::span<const Provenance> members, std::size_t member) {
           believed(own.batch) / own.batch};
 }
 
+void allow_other_data(const std::optional<Sketch>& anchor, Magnitude update, Influence& influence) {
+  const double weights = distance_between(anchor.value_or(Sketch()), Sketch());
+  influence.harmless_norm = weights * ordinary_step * std::min(update.scale, most_ordinary_steps);
+  influence.explicable_norm = weights * std::min(update.scale, largest_healthy_update);
+}
+
 }  // namespace
+
+std::uint16_t setup_of(std::string_view optimizer_settings) {
+  if (optimizer_settings.empty()) return 0;
+  return static_cast<std::uint16_t>(checksum(as_bytes(optimizer_settings)) | 1U);
+}
 
 Influence influence_of(std::span<const Provenance> members, std::size_t member) {
   Influence influence = limit_of(members, member);
@@ -94,11 +106,14 @@ Influence influence_of(std::span<const Provenance> members, std::size_t member) 
   if (influence.has_odd_setup) {
     if (own.tempo) influence.odd_step_ratio = step_ratio(members, own, own.tempo->stride);
   } else if (std::ranges::count(members, own.setup, &Provenance::setup) > 1) {
-    const double weights = distance_between(own.sketch.value_or(Sketch()), Sketch());
-    const double steps = own.gauges[update_gauge].now.scale;
-    influence.harmless_norm = weights * ordinary_step * std::min(steps, most_ordinary_steps);
-    influence.explicable_norm = weights * std::min(steps, largest_healthy_update);
+    allow_other_data(own.sketch, own.gauges[update_gauge].now, influence);
   }
+  return influence;
+}
+
+Influence influence_of_follower(const Provenance& sponsor, std::uint16_t setup, Magnitude update) {
+  Influence influence{least_influence_limit};
+  if (setup == sponsor.setup) allow_other_data(sponsor.sketch, update, influence);
   return influence;
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <string_view>
 
 #include "base/ruling.hpp"
 
@@ -20,8 +21,13 @@ struct Influence {
   double explicable_norm = 0;  // likewise: the largest update that other data may explain
 };
 
+// For Provenance::setup.
+std::uint16_t setup_of(std::string_view optimizer_settings);
+
 // Nothing is bounded, with a limit of 0, outside auto mode.
 Influence influence_of(std::span<const Provenance> members, std::size_t member);
+// A follower is compared with its sponsor alone.
+Influence influence_of_follower(const Provenance& sponsor, std::uint16_t setup, Magnitude update);
 
 // How much of Provenance::emphasis a member gets: no more than keeps its update within the limit.
 double emphasis_of(std::span<const Provenance> members, std::size_t member, double update_ratio);

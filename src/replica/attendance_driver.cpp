@@ -8,6 +8,8 @@
 #include <memory>
 #include <utility>
 
+#include "average/influence.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -322,7 +324,8 @@ Task<Attendance::Event> AttendanceDriver::exchange(Detour& detour) {
   if (Attendance::skips_exchange(step, network_.connected(follower_->sponsor()), moment()))
     co_return Attendance::Exchanged{true};
   const Time earliest_end = now() + attendance_.shortest_exchange(follower_->period());
-  auto outcome = co_await follower_->exchange(std::move(detour.request));
+  const std::uint16_t setup = setup_of(progress_.optimizer_settings());
+  auto outcome = co_await follower_->exchange(std::move(detour.request), setup);
   if (!outcome) co_return Attendance::Exchanged{false};
   progress_.step_ended(*outcome);
   detour.outcome = std::move(outcome);

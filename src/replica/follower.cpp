@@ -44,9 +44,9 @@ Task<std::optional<RunState>> Follower::first_state() {
   Transfer transfer{{0, layout_.pieces().size()}, SharedDraft(layout_.elements())};
   co_await carry(transfer);
   own_ = {};
-  const Magnitude none;
   for (std::uint32_t i = 0; i < layout_.plan().fragments && !transfer.has_failed; ++i) {
-    const bool has_begun = co_await submit(i, none, 0, false);  // its work counts from now
+    const ReplicaQuestion no_work{.index = i};
+    const bool has_begun = co_await submit(no_work);  // its work counts from now
     transfer.has_failed = !has_begun;
   }
   if (transfer.has_failed) co_return std::nullopt;
@@ -56,15 +56,19 @@ Task<std::optional<RunState>> Follower::first_state() {
                      .position = head_.position};
 }
 
-Task<std::optional<StepOutcome>> Follower::exchange(StepRequest request) {
+Task<std::optional<StepOutcome>> Follower::exchange(StepRequest request, std::uint16_t setup) {
   const Time began = network_.loop().now();
   Transfer transfer{layout_.pieces_of(request.fragment), {}, &request};
   co_await carry(transfer);
   if (transfer.has_failed) co_return std::nullopt;
   cycle_ = (network_.loop().now() - began) * layout_.plan().fragments;
-  const Magnitude update = request.submission->provenance.gauges[update_gauge].now;
-  const bool ends_run = request.submission->provenance.ends_run;
-  const bool was_taken = co_await submit(request.fragment, update, request.weight, ends_run);
+  const Provenance& own = request.submission->provenance;
+  const ReplicaQuestion work{.index = request.fragment,
+                             .update = own.gauges[update_gauge].now,
+                             .samples = request.weight,
+                             .ends_run = own.ends_run,
+                             .setup = setup};
+  const bool was_taken = co_await submit(work);
   if (!was_taken) co_return std::nullopt;
   co_return outcome_of(request, std::move(transfer.mean));
 }
@@ -105,13 +109,8 @@ bool Follower::take(ByteView answer, const ReplicaLayout::Piece& piece, Transfer
   return layout_.apply(*update, piece, values);
 }
 
-Task<bool> Follower::submit(std::uint32_t fragment, Magnitude update, double samples,
-                            bool ends_run) {
-  const ReplicaQuestion question{.kind = ReplicaQuestion::Kind::submit,
-                                 .index = fragment,
-                                 .update = update,
-                                 .samples = samples,
-                                 .ends_run = ends_run};
+Task<bool> Follower::submit(ReplicaQuestion question) {
+  question.kind = ReplicaQuestion::Kind::submit;
   const Bytes answer = co_await ask_member(network_, sponsor_, question);
   auto head = decode_replica_head(answer);
   if (!head || head->work.size() != layout_.plan().fragments) co_return false;

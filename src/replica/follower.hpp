@@ -22,7 +22,7 @@ class Follower {
   // The state that the mirror begins with.
   Task<std::optional<RunState>> first_state();
   // The outcome's mean moves the fragment's anchor to the mirror. Requires: a change of auto mode.
-  Task<std::optional<StepOutcome>> exchange(StepRequest request);
+  Task<std::optional<StepOutcome>> exchange(StepRequest request, std::uint16_t setup);
 
   const PeerId& sponsor() const { return sponsor_; }
   // The time that the link needs for all fragments, by the latest one.
@@ -44,7 +44,7 @@ class Follower {
   Task<> carry_pieces(Transfer& transfer);
   ReplicaQuestion question_for(std::uint32_t index, const StepRequest* request) const;
   bool take(ByteView answer, const ReplicaLayout::Piece& piece, Transfer& transfer) const;
-  Task<bool> submit(std::uint32_t fragment, Magnitude update, double samples, bool ends_run);
+  Task<bool> submit(ReplicaQuestion question);
   Review review_of(const StepRequest& request) const;
   StepOutcome outcome_of(const StepRequest& request, Packed mean) const;
 

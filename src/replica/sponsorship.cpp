@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "average/influence.hpp"
 #include "base/norms.hpp"
 
 namespace moshpit {
@@ -22,11 +23,18 @@ bool Sponsorship::collect(const ReplicaLayout::Piece& piece, std::vector<Encoded
          (piece.fragment && layout_.collect(piece, std::move(changes), changes_[*piece.fragment]));
 }
 
-bool Sponsorship::is_outlier(const Magnitude& update, const Gauge& own) const {
+// As a member's, a large update counts less if other data may explain it. 0 for an outlier.
+double Sponsorship::share_of_weight(const ReplicaQuestion& question, const Provenance& own) const {
+  const Magnitude& update = question.update;
+  const Gauge& gauge = own.gauges[update_gauge];
   const double usual =
-      std::max(allowed_by(own.usual, update.scale), allowed_by(own.now, update.scale));
-  const double limit = layout_.plan().outlier_factor * usual;
-  return limit > 0 && update.norm > limit;
+      std::max(allowed_by(gauge.usual, update.scale), allowed_by(gauge.now, update.scale));
+  const double outlying = layout_.plan().outlier_factor * usual;
+  if (outlying == 0) return 1;
+  const Influence influence = influence_of_follower(own, question.setup, update);
+  if (update.norm > std::max(outlying, influence.explicable_norm)) return 0;
+  const double limit = influence.limit * std::max(usual, influence.harmless_norm);
+  return limit / std::max(limit, update.norm);
 }
 
 WorkVerdict Sponsorship::submit(const ReplicaQuestion& question, const Provenance& latest,
@@ -39,7 +47,9 @@ WorkVerdict Sponsorship::submit(const ReplicaQuestion& question, const Provenanc
   if (work.change.empty() || std::ranges::any_of(work.change.chunks, is_missing)) {
     return WorkVerdict::counts;  // it had no work
   }
-  if (is_outlier(question.update, latest.gauges[update_gauge])) return WorkVerdict::outlier;
+  const double share = share_of_weight(question, latest);
+  if (share == 0) return WorkVerdict::outlier;
+  work.samples *= share;
   if (step > before.step + oldest_work * visits_.size()) return WorkVerdict::too_old;
   if (work_.size() == visits_.size()) work_.erase(work_.begin());  // this member makes no steps
   work_.push_back(std::move(work));

@@ -27,7 +27,7 @@ class Sponsorship {
     Time time;
   };
 
-  bool is_outlier(const Magnitude& update, const Gauge& own) const;
+  double share_of_weight(const ReplicaQuestion& question, const Provenance& own) const;
 
   const ReplicaLayout& layout_;
   std::vector<Packed> changes_;  // by fragment, until they are submitted

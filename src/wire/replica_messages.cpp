@@ -53,6 +53,7 @@ Bytes encode(const ReplicaQuestion& question) {
   message.set_ends_run(question.ends_run);
   message.set_until(question.until);
   message.set_holds_mirror(question.holds_mirror);
+  message.set_setup(question.setup);
   return serialise(message);
 }
 
@@ -79,7 +80,8 @@ std::optional<ReplicaQuestion> decode_replica_question(ByteView bytes) {
                          message.insists(),
                          message.ends_run(),
                          message.until(),
-                         message.holds_mirror()};
+                         message.holds_mirror(),
+                         static_cast<std::uint16_t>(message.setup())};
 }
 
 Bytes encode(const ReplicaHead& head) {

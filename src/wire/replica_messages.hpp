@@ -44,6 +44,7 @@ struct ReplicaQuestion {
   bool ends_run = false;      // for `submit`: the follower wants the run to end where it is
   std::uint64_t until = 0;    // for `sync`: no results of later steps; 0: all
   bool holds_mirror = false;  // for `sync`
+  std::uint16_t setup = 0;    // for `submit`: as Provenance::setup
 };
 
 enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };
