@@ -26,8 +26,6 @@ constexpr double renewal_of_drift = 0.3;
 constexpr double lasting_advance = 0.75;
 // D says little about a longer time without averages.
 constexpr double longest_advance = 3;
-// Smaller moves of the advance are not worth a pass.
-constexpr double advance_of_a_pass = 0.2;
 
 }  // namespace
 
@@ -79,17 +77,13 @@ double Drift::advance_after(std::uint64_t steps) const {
   return std::min(lasting_advance + static_cast<double>(steps) / steps_of_turn_, longest_advance);
 }
 
-bool Drift::is_due() const {
-  return latest_.is_kept && advance_after(steps_) >= latest_.advance + advance_of_a_pass;
-}
-
 DriftOrder Drift::order(bool pulls, std::uint64_t steps_unsent) const {
-  if (!is_measured_ || !(pulls || latest_.is_kept)) return {};
+  if (!is_measured_ || !(pulls || is_kept_)) return {};
   return {true, advance_after(pulls ? steps_unsent : steps_), pulls ? renewal_of_drift : 0};
 }
 
 void Drift::pass_ended(const DriftOrder& order, std::uint64_t steps_unsent) {
-  latest_ = order;
+  is_kept_ = order.is_kept;
   if (order.renewal > 0) steps_ = steps_unsent;
 }
 

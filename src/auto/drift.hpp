@@ -42,8 +42,6 @@ class Drift {
   void local_step_ended() { ++steps_; }
 
   bool is_measured() const { return is_measured_; }
-  // Whether the advance needs a pass of its own.
-  bool is_due() const;
   // For a pass that may pull the weights, after which so many steps are in no mean.
   DriftOrder order(bool pulls, std::uint64_t steps_unsent) const;
   void pass_ended(const DriftOrder& order, std::uint64_t steps_unsent);
@@ -67,7 +65,7 @@ class Drift {
   double steps_of_turn_ = 1;
   bool is_measured_ = false;
   std::uint64_t steps_ = 0;  // that no pull has answered
-  DriftOrder latest_;
+  bool is_kept_ = false;
 };
 
 }  // namespace moshpit

@@ -49,14 +49,12 @@ TEST(Drift, StopsAdvancingWithoutAverages) {
   Drift drift;
   corrected_share(drift, 1, 20);
   drift.pass_ended(drift.order(true, 0), 0);
-  int passes = 0;
-  for (int step = 0; step < 1000; ++step) {
-    drift.local_step_ended();
-    if (!drift.is_due()) continue;
-    ++passes;
-    drift.pass_ended(drift.order(false, 0), 0);
-  }
-  EXPECT_NEAR(passes, 10, 2);
+  const auto advance_after = [&](int steps) {
+    for (int step = 0; step < steps; ++step) drift.local_step_ended();
+    return drift.order(false, 0).advance;
+  };
+  EXPECT_DOUBLE_EQ(advance_after(20), 1.75);
+  EXPECT_DOUBLE_EQ(advance_after(1000), 3);
 }
 
 TEST(Drift, IsForgottenWhereItTurns) {

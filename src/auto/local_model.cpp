@@ -46,7 +46,7 @@ LocalWork LocalModel::settle_batches() {
 std::size_t LocalModel::exchange(LocalWeights::Orders orders) {
   for (std::size_t i = 0; i < changes_.size(); ++i) {
     const OwnChange& change = changes_[i];
-    if (change.is_discarded() || (!orders[i] && change.needs_pass())) orders[i] = PassOrder();
+    if (change.is_discarded() || (!orders[i] && change.has_news())) orders[i] = PassOrder();
     if (is_held_[i] && !change.is_discarded()) orders[i].reset();
   }
   const auto reads = [](const std::optional<PassOrder>& order) {

@@ -73,8 +73,6 @@ class OwnChange {
 
   Drift& drift() { return drift_; }
   bool drifts() const { return drift_.is_measured(); }
-  // Whether a pass would change the weights.
-  bool needs_pass() const { return has_news() || drift_.is_due(); }
   bool is_discarded() const { return is_discarded_; }
   bool has_news() const { return is_discarded_ || means_ > 0 || base_.data() != anchor_.data(); }
   // The local steps since the latest pack, and those in the waiting work.

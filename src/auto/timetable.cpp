@@ -22,7 +22,6 @@ Timetable::Timetable(const RunPlan& plan, std::span<const OwnChange> changes,
       changes_(changes),
       meter_(plan.fragments),
       turns_(plan.fragments),
-      usual_samples_(plan.fragments),
       latest_fragment_(fragment_at(plan, steps_begun)) {}
 
 void Timetable::batch_ended(double samples, bool counts, Time now) {
@@ -158,17 +157,6 @@ double Timetable::samples_until(Time now) const {
                         : samples_ - latest_batch_ * (1 - seconds(since) / seconds(usual));
 }
 
-// Peers that drift are far apart, so noise in their weights would shake the mean. A pause or an
-// outage is no noise, and its samples count as they are.
-double Timetable::steady_weight(std::uint32_t fragment, double samples) {
-  if (samples <= 0) return 0;
-  recent_samples_.add(samples);
-  TurnMean& usual = usual_samples_[fragment];
-  if (samples > 2 * usual.value() || usual.value() > 2 * samples) usual = {};
-  usual.add(samples);
-  return drifts() ? usual.value() : samples;
-}
-
 double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   latest_fragment_ = fragment;
   under_way_.push_back(fragment);
@@ -179,7 +167,8 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   if (turns_[fragment].local_steps > 0) periods_.add(seconds(now - turns_[fragment].began));
   const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
   local_steps_given_ = std::max(local_steps_given_, local_steps_ - change.steps_ahead());
-  return std::max(steady_weight(fragment, samples),
+  const double steady = steady_samples_.add(fragment, samples);
+  return std::max(drifts() ? steady : samples,
                   least_share_of_samples * latest_batch_ * static_cast<double>(turn.steps));
 }
 
@@ -206,7 +195,7 @@ bool Timetable::may_be_last_pack() const {
 // Peers that drift keep the proportions of the turns before, at the size of about one step. The
 // very last turns are no measure, because the peers stop at different times.
 double Timetable::last_weight(double samples) const {
-  const double usual = recent_samples_.median() * position_.batch_share();
+  const double usual = steady_samples_.median() * position_.batch_share();
   if (!drifts()) return samples;
   if (usual <= 0) return latest_batch();
   return usual / std::max(1.0, cadence().value_or(Cadence()).period_in_steps());

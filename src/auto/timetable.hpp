@@ -13,6 +13,7 @@
 #include "auto/cost_meter.hpp"
 #include "auto/own_change.hpp"
 #include "auto/position.hpp"
+#include "auto/steady_samples.hpp"
 #include "base/provenance.hpp"
 #include "train/run_seen.hpp"
 
@@ -97,7 +98,6 @@ class Timetable {
 
  private:
   bool drifts() const { return agreed_ && agreed_->drifts; }
-  double steady_weight(std::uint32_t fragment, double samples);
   bool is_near_the_end() const;
   bool has_steps_to_report(std::uint32_t fragment) const;
   void measure(const StepOutcome& outcome, Duration computing);
@@ -113,10 +113,9 @@ class Timetable {
   CostMeter meter_;
   Position position_{plan_};
   RecentValues periods_{15};
-  RecentValues recent_samples_{5 * std::size_t{plan_.fragments}};  // of turns that had any
+  SteadySamples steady_samples_{plan_.fragments};
   std::vector<Turn> turns_;
-  std::vector<TurnMean> usual_samples_;  // of each fragment's turns
-  std::optional<Tempo> agreed_;          // in the latest step
+  std::optional<Tempo> agreed_;  // in the latest step
   std::uint32_t latest_fragment_;
   std::deque<std::uint32_t> under_way_;  // the fragments, oldest first
   bool can_overlap_ = false;

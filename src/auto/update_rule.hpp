@@ -21,9 +21,8 @@
 //    noise.
 // 6. A mean is late, so the pull shrinks by the share of `sent` that the peer has undone meanwhile.
 //    It would bring back a spike that is over. Otherwise all peers have the same pull, so that
-//    their rounding errors cancel. It is below 1, because all of the way at once could feed the
-//    oscillations of an optimizer's momentum. The rest stays in W - A for the next turn. While
-//    short periods make progress, it grows towards 1.
+//    their rounding errors cancel. It falls from 1 to a half as the period grows, and the rest
+//    stays in W - A for the next turn.
 // 7. The last average is exact, so the ones just before it would only add errors that training has
 //    no time to correct. They take no work, and the owners drop their residuals, for which
 //    training has made up by then.
@@ -33,7 +32,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 
 #include "auto/sketch_trend.hpp"
 #include "base/packed.hpp"
@@ -61,18 +59,15 @@ class UpdateRule {
   double gain() const { return gain_; }
 
  private:
-  std::optional<double> follow_direction(const Stride& group);
+  double straightness_with(const Stride& group);
 
   TurnMean own_steps_;
   TurnMean own_squares_;
   TurnMean squares_of_mean_;
   SketchTrend trend_;
   TurnMean straightness_;
-  TurnMean lasting_straightness_;
   double gain_ = 1;
   double gain_of_lead_ = 1;  // the owners' momentum makes the rest
-  float own_progress_ = 0;   // as Stride::progress
-  double progress_ = 0;      // the group's
   double renewal_ = 1;       // the share of the momentum that a turn replaces
 };
 

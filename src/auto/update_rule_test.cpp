@@ -72,9 +72,9 @@ TEST(UpdateRule, SlowPeersDoNotLowerTheLearningRate) {
 // Their factor for noise is so far above the bound that a root of it would still reach that.
 TEST(UpdateRule, HundredsOfPeersGetNoLargeLeadAtAShortPeriod) {
   const RuleFleet fleet{.steps = std::vector<std::uint64_t>(256, 10), .noise = 40};
-  EXPECT_NEAR(fleet.steady_move(), 4, 0.01);
+  EXPECT_NEAR(fleet.steady_move(), 6, 0.01);
   EXPECT_NEAR(fleet.mean_of([](const UpdateRule& rule) { return rule.merge().lead; }),
-              1 - std::pow(4, -10 / 40.0), 0.01);
+              1 - std::pow(6, -10 / 40.0), 0.01);
 }
 
 // A change has a squared length of 16 + 16 in each lane, and the mean of 16 + 4.
@@ -93,7 +93,7 @@ TEST(UpdateRule, ItBacksOffAroundAMinimumAndInAnOscillation) {
 }
 
 TEST(UpdateRule, TheGainIsBounded) {
-  EXPECT_NEAR((RuleFleet{.steps = std::vector<std::uint64_t>(64, 4), .noise = 6}.gain()), 4, 1e-3);
+  EXPECT_NEAR((RuleFleet{.steps = std::vector<std::uint64_t>(64, 4), .noise = 6}.gain()), 6, 1e-3);
 }
 
 TEST(UpdateRule, TheLeadAndTheOwnersMomentumTogetherMakeTheGain) {
@@ -115,14 +115,12 @@ TEST(UpdateRule, TheGainIsWarmedUpOverASixthOfTheRunAtMost) {
   EXPECT_NEAR(gain_at(250, 1'000'000), std::sqrt(full), 0.01);
 }
 
-TEST(UpdateRule, TheOwnersMomentumIsWarmedUp) {
-  RuleFleet fleet{.drift = 0.25, .noise = 2};
-  const double late = fleet.gain();
-  fleet.position = 10;
-  fleet.last_position = 60;
-  const double early = fleet.gain();
-  EXPECT_EQ(fleet.mean_of([](const UpdateRule& rule) { return rule.carry().of_sum; }), 0);
-  EXPECT_GT(late, 1.2 * early);
+TEST(UpdateRule, TheOwnersMomentumNeedsAPast) {
+  RuleFleet fleet{.drift = 0.25, .noise = 2, .position = 10, .last_position = 60};
+  const auto momentum = [](const UpdateRule& rule) { return rule.carry().of_sum; };
+  EXPECT_EQ(fleet.mean_of(momentum), 0);
+  fleet.position = 50;
+  EXPECT_GT(fleet.mean_of(momentum), 0);
 }
 
 // A larger lead would resonate with the optimizers' momentum.
@@ -131,15 +129,14 @@ TEST(UpdateRule, AShortPeriodHasLittleLead) {
   EXPECT_LT(group.mean_of([](const UpdateRule& rule) { return rule.merge().lead; }), 0.1);
 }
 
-TEST(UpdateRule, OnlyShortPeriodsOfProgressPullAllTheWay) {
-  EXPECT_GT(RuleFleet{.noise = 2}.pull(), 0.95);
+TEST(UpdateRule, OnlyShortPeriodsPullAllTheWay) {
+  EXPECT_NEAR(RuleFleet{.noise = 2}.pull(), 0.95, 1e-6);
   EXPECT_EQ((RuleFleet{.steps = {40, 40, 40, 40}, .noise = 2}.pull()), 0.5);
-  EXPECT_EQ((RuleFleet{.noise = 2, .turns_back = true}.pull()), 0.5);
 }
 
 // Otherwise the peers' rounding errors would not cancel.
 TEST(UpdateRule, ANewcomerHasThePullOfTheOthers) {
-  const Stride group{{1}, 4, 4, 1, 0.8F};
+  const Stride group{{1}, 4, 4, 1};
   UpdateRule member;
   UpdateRule newcomer;
   for (int turn = 0; turn < 20; ++turn) member.observe(group, 1000, 0);

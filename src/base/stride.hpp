@@ -21,9 +21,6 @@ struct Stride {
   // Of the member that makes the most steps.
   float fastest_steps = 0;
   float fastest_length = 0;  // of its change in a usual turn
-  // 0 around a minimum and in an oscillation, up to 1. A group takes the weighted mean, because a
-  // member's own judgement depends on how long it has been there.
-  float progress = 0;
 };
 
 struct MemberStride {
@@ -40,7 +37,6 @@ inline Stride stride_of_group(std::span<const MemberStride> members) {
     for (std::size_t i = 0; i < group.change.size(); ++i)
       group.change[i] += static_cast<float>(share * member.change[i]);
     group.steps += static_cast<float>(share * member.steps);
-    group.progress += static_cast<float>(share * member.progress);
     group.fastest_steps = std::max(group.fastest_steps, member.fastest_steps);
   }
   double squares = 0;

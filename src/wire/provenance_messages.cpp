@@ -37,7 +37,6 @@ void write_tempo(const Tempo& tempo, wire::Tempo& message) {
   message.set_steps(stride.steps);
   message.set_fastest_steps(stride.fastest_steps);
   message.set_fastest_length(stride.fastest_length);
-  message.set_progress(stride.progress);
   message.set_moments(tempo.moments);
   message.set_lacks_moments(tempo.lacks_moments);
   message.set_delays_moments(tempo.delays_moments);
@@ -59,7 +58,6 @@ Stride read_stride(const wire::Tempo& message) {
     return {};
   }
   std::ranges::copy(message.change(), stride.change.begin());
-  stride.progress = is_amount(message.progress()) ? std::min(1.0F, message.progress()) : 0;
   return stride;
 }
 
