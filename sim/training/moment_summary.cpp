@@ -9,7 +9,8 @@ namespace {
 
 // The mean is some steps old, so it is compared with what was given. No factor goes beyond it.
 double factor_towards(double mean, double given, double now) {
-  if (mean <= 0 || given <= 0 || now <= 0) return 1;
+  if (mean <= 0 || now <= 0) return 1;
+  if (given <= 0) return std::max(1.0, mean / now);
   return std::clamp(mean / given, std::min(1.0, mean / now), std::max(1.0, mean / now));
 }
 

@@ -15,7 +15,7 @@ void FollowerShare::mix_into(StepRequest& request, Packed& change, Duration sinc
     const double its_weight = freshness * part * one.work.samples;
     if (its_weight <= 0) continue;
     const double weight = request.weight + its_weight;
-    mix(one.work, part * its_weight / weight, request.weight / weight, change);
+    mix(one.work, one.work.scale * part * its_weight / weight, request.weight / weight, change);
     request.weight = std::min(weight, weight_limit_);
   }
   std::erase_if(pending_, [](const Pending& one) { return one.left <= 0; });

@@ -61,7 +61,7 @@ double UpdateRule::straightness_with(const Stride& group) {
 // many periods of one peer the mean is worth (AdaScale, Johnson et al. 2020). That part of the gain
 // is a higher learning rate, so its exponent follows the cosine with the trend: 0 around a minimum
 // and in any oscillation, and 1 on a straight path. In noisy training that still progresses it is
-// about a half, so the mean gets one peer's length, as Adam's step on all batches would have.
+// a half or more. At a half the mean gets one peer's length, as Adam's step on all batches would.
 void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint64_t last_position) {
   if (group.steps <= 0) return;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));

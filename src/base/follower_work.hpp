@@ -13,6 +13,7 @@ struct FollowerWork {
   Packed change;
   double samples = 0;
   Duration took{0};
+  double scale = 1;  // below 1 if the change is too large
 };
 
 }  // namespace moshpit

@@ -128,7 +128,7 @@ Review Follower::review_of(const StepRequest& request) const {
   review.is_outside = true;
   review.is_outlier = head_.verdict == WorkVerdict::outlier;
   review.is_too_old = head_.verdict == WorkVerdict::too_old;
-  if (head_.verdict == WorkVerdict::counts && cycle_ > Duration{0}) {
+  if (!review.is_outlier && !review.is_too_old && cycle_ > Duration{0}) {
     review.own_samples = request.weight * std::sqrt(std::min(1.0, head_.period / seconds(cycle_)));
   }
   if (review.is_outlier) {
@@ -136,6 +136,13 @@ Review Follower::review_of(const StepRequest& request) const {
         {"outlier This peer",
          "This peer's work was dropped, because the norm of its update was "
          "far above the usual one. Check its learning rate, data and hardware."});
+  }
+  if (head_.verdict == WorkVerdict::excused) {
+    review.warnings.push_back(
+        {"influence This peer",
+         "This peer counts less in the averages, because its update was far larger than the usual "
+         "ones. That is harmless if it has new or different data. Otherwise check whether it sums "
+         "the loss where the others take the mean."});
   }
   if (review.is_too_old) {
     review.warnings.push_back(

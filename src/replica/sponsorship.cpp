@@ -23,18 +23,20 @@ bool Sponsorship::collect(const ReplicaLayout::Piece& piece, std::vector<Encoded
          (piece.fragment && layout_.collect(piece, std::move(changes), changes_[*piece.fragment]));
 }
 
-// As a member's, a large update counts less if other data may explain it. 0 for an outlier.
-double Sponsorship::share_of_weight(const ReplicaQuestion& question, const Provenance& own) const {
+// Less weight, as a member gets, would bound nothing while the members pause.
+WorkVerdict Sponsorship::bound(FollowerWork& work, const ReplicaQuestion& question,
+                               const Provenance& own) const {
   const Magnitude& update = question.update;
   const Gauge& gauge = own.gauges[update_gauge];
   const double usual =
       std::max(allowed_by(gauge.usual, update.scale), allowed_by(gauge.now, update.scale));
   const double outlying = layout_.plan().outlier_factor * usual;
-  if (outlying == 0) return 1;
+  if (outlying == 0) return WorkVerdict::counts;
   const Influence influence = influence_of_follower(own, question.setup, update);
-  if (update.norm > std::max(outlying, influence.explicable_norm)) return 0;
+  if (update.norm > std::max(outlying, influence.explicable_norm)) return WorkVerdict::outlier;
   const double limit = influence.limit * std::max(usual, influence.harmless_norm);
-  return limit / std::max(limit, update.norm);
+  work.scale = limit / std::max(limit, update.norm);
+  return update.norm > std::max(outlying, limit) ? WorkVerdict::excused : WorkVerdict::counts;
 }
 
 WorkVerdict Sponsorship::submit(const ReplicaQuestion& question, const Provenance& latest,
@@ -47,13 +49,12 @@ WorkVerdict Sponsorship::submit(const ReplicaQuestion& question, const Provenanc
   if (work.change.empty() || std::ranges::any_of(work.change.chunks, is_missing)) {
     return WorkVerdict::counts;  // it had no work
   }
-  const double share = share_of_weight(question, latest);
-  if (share == 0) return WorkVerdict::outlier;
-  work.samples *= share;
+  const WorkVerdict verdict = bound(work, question, latest);
+  if (verdict == WorkVerdict::outlier) return verdict;
   if (step > before.step + oldest_work * visits_.size()) return WorkVerdict::too_old;
   if (work_.size() == visits_.size()) work_.erase(work_.begin());  // this member makes no steps
   work_.push_back(std::move(work));
-  return WorkVerdict::counts;
+  return verdict;
 }
 
 }  // namespace moshpit

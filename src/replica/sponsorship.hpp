@@ -27,7 +27,8 @@ class Sponsorship {
     Time time;
   };
 
-  double share_of_weight(const ReplicaQuestion& question, const Provenance& own) const;
+  WorkVerdict bound(FollowerWork& work, const ReplicaQuestion& question,
+                    const Provenance& own) const;
 
   const ReplicaLayout& layout_;
   std::vector<Packed> changes_;  // by fragment, until they are submitted

@@ -2,14 +2,15 @@
 
 #include <gtest/gtest.h>
 
+#include "base/norms.hpp"
 #include "codec/packing.hpp"
 
 namespace moshpit {
 namespace {
 
-// The weight of 100 samples with an update of this norm. The sponsor's usual one is 1, and its
+// The verdict on an update of this norm, and its scale. The sponsor's usual one is 1, and its
 // weights have a norm of 100.
-double weight_of_follower(double norm, std::uint16_t setup) {
+std::pair<WorkVerdict, double> judged(double norm, std::uint16_t setup) {
   RunPlan plan;
   plan.mode = TrainingMode::automatic;
   plan.elements = plan.changes = 256;
@@ -25,19 +26,20 @@ double weight_of_follower(double norm, std::uint16_t setup) {
     EXPECT_TRUE(sponsorship.collect(piece, ReplicaLayout::encoded(piece, change)));
   const WorkVerdict verdict =
       sponsorship.submit({.update = {norm, 1}, .samples = 100, .setup = setup}, sponsor, 1, {});
-  return verdict == WorkVerdict::outlier ? 0 : sponsorship.take_work().at(0).samples;
+  const std::vector<FollowerWork> work = sponsorship.take_work();
+  return {verdict, work.empty() ? 0 : work[0].scale};
 }
 
-TEST(Sponsorship, ALargeUpdateCountsLess) {
-  EXPECT_DOUBLE_EQ(weight_of_follower(4, 1), 100);
-  EXPECT_DOUBLE_EQ(weight_of_follower(8, 1), 50);
-  EXPECT_DOUBLE_EQ(weight_of_follower(40, 1), 10);
+TEST(Sponsorship, ALargeUpdateIsScaledDown) {
+  EXPECT_EQ(judged(4, 1), std::pair(WorkVerdict::counts, 1.0));
+  EXPECT_EQ(judged(8, 1), std::pair(WorkVerdict::counts, 0.5));
+  EXPECT_EQ(judged(32, 1), std::pair(WorkVerdict::excused, 0.125));
 }
 
 TEST(Sponsorship, AnOutlierThatOtherDataCannotExplainIsLeftOut) {
-  EXPECT_DOUBLE_EQ(weight_of_follower(8, 3), 50);
-  EXPECT_EQ(weight_of_follower(40, 3), 0);
-  EXPECT_EQ(weight_of_follower(1000, 1), 0);
+  EXPECT_EQ(judged(8, 3), std::pair(WorkVerdict::counts, 0.5));
+  EXPECT_EQ(judged(32, 3), std::pair(WorkVerdict::outlier, 0.0));
+  EXPECT_EQ(judged(1000, 1), std::pair(WorkVerdict::outlier, 0.0));
 }
 
 }  // namespace

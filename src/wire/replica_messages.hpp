@@ -47,7 +47,8 @@ struct ReplicaQuestion {
   std::uint16_t setup = 0;    // for `submit`: as Provenance::setup
 };
 
-enum class WorkVerdict : std::uint8_t { counts, outlier, too_old };
+// `excused`: an outlier that other data may explain, so it is scaled down and counts.
+enum class WorkVerdict : std::uint8_t { counts, excused, outlier, too_old };
 
 struct ReplicaHead {
   std::uint64_t step = 0;
