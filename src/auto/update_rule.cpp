@@ -22,9 +22,9 @@ constexpr double largest_share_of_warm_up = 1.0 / 6;  // of a short run
 constexpr double steps_of_momentum = 40;
 // A momentum needs time to build up, so early in a run it covers only this share of the steps.
 constexpr double share_of_the_past = 0.125;
-// Of the owners' rounding noise. The optimizers correct it too, so with all of it they overshoot
-// together. With none, it adds up wherever no gradient opposes it.
-constexpr double noise_sent_later = 0.25;
+// Of the owners' rounding noise. With a quarter, they and the optimizers together overshoot at long
+// periods. With all of it, noise adds up wherever no gradient opposes it.
+constexpr double noise_left_in_weights = 0.375;
 // An optimizer's momentum answers an error over about ten steps, and slow peers make fewer.
 constexpr double steps_of_correction = 20;
 
@@ -88,7 +88,7 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
 Merge UpdateRule::merge() const { return {1 - renewal_ / 2, 1 - 1 / gain_of_lead_}; }
 
 Carry UpdateRule::carry() const {
-  return {.of_error = renewal_ * noise_sent_later,
+  return {.of_error = renewal_ * (1 - noise_left_in_weights / merge().pull),
           .of_sum = renewal_ * (1 / gain_of_lead_ - 1 / gain_),
           .of_residual = 1 - renewal_};
 }
