@@ -4,10 +4,10 @@ foreach(stage core style sweeps processes lab experiments pytorch libtorch)
   add_custom_target(stage_${stage})
 endforeach()
 
-# Unit tests that simulate thousands of peers or search many schedules belong to `sweeps`.
+# Unit tests that simulate thousands of peers, search many schedules or train for long belong to `sweeps`.
 set(MOSHPIT_LONG_CASES_directory_test *LookUpsAreRight*)
 set(MOSHPIT_LONG_CASES_reduce_test TakeOverSearch.*:Balance.*)
-set(MOSHPIT_LONG_CASES_swarm_test AutoRegression.*:MoreThanAGroup.*)
+set(MOSHPIT_LONG_CASES_swarm_test AutoRegression.*:MoreThanAGroup.*:DifferentData.*)
 
 # moshpit_stage(stage TESTS names... TARGETS targets...)
 #   ignores tests that this configuration does not have, such as those that a sanitizer leaves out.

@@ -5,8 +5,8 @@
 #include <limits>
 #include <utility>
 
-#include "average/influence.hpp"
 #include "average/rulings.hpp"
+#include "base/influence.hpp"
 #include "wire/provenance_messages.hpp"
 
 namespace moshpit {

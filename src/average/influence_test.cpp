@@ -1,4 +1,4 @@
-#include "average/influence.hpp"
+#include "base/influence.hpp"
 
 #include <cmath>
 #include <gtest/gtest.h>

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "average/influence.hpp"
 #include "base/codec_traits.hpp"
+#include "base/influence.hpp"
 #include "wire/provenance_messages.hpp"
 
 namespace moshpit {

@@ -13,7 +13,7 @@
 #include <span>
 #include <vector>
 
-#include "average/influence.hpp"
+#include "base/influence.hpp"
 #include "base/ruling.hpp"
 #include "moshpit/run_plan.hpp"
 

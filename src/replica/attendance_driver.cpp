@@ -8,7 +8,7 @@
 #include <memory>
 #include <utility>
 
-#include "average/influence.hpp"
+#include "base/influence.hpp"
 
 namespace moshpit {
 namespace {

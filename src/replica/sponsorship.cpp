@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "average/influence.hpp"
+#include "base/influence.hpp"
 #include "base/norms.hpp"
 
 namespace moshpit {

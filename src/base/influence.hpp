@@ -1,5 +1,5 @@
 // The rules of auto mode that bound a member's influence by its group's. They follow the verdict
-// on single updates (verdict.hpp), and like it they depend only on the notes. Pure.
+// on single updates (average/verdict.hpp), and like it they depend only on the notes. Pure.
 #pragma once
 
 #include <cstddef>
