@@ -169,7 +169,7 @@ MoshpitTraining MoshpitTraining::in_auto_mode(TrainingWorld& world) {
   RunPlan plan = default_plan(world, TrainingMode::automatic);
   plan.largest_group = following_group_limit;
   plan.grid = Grid::fitting(world.size(), plan.largest_group);
-  return {world, std::move(plan)};
+  return {world, with_samples(std::move(plan), static_cast<std::uint64_t>(world.budget()))};
 }
 
 MoshpitTraining MoshpitTraining::in_int4(TrainingWorld& world) {

@@ -102,6 +102,7 @@ class TrainingWorld {
   // So many batches were trained by now. Evaluates if it is time to.
   void count(std::size_t batches, Time now);
   // All samples are trained: nobody begins another step.
+  double budget() const { return budget_; }  // of samples
   bool over() const { return samples_ >= budget_; }
 
   // Requires: over().
