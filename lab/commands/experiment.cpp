@@ -94,10 +94,12 @@ void declare_albert(CLI::App& experiment, int& exit_code) {
   command->add_option("--data", options->data, "Text file, or folder of text files, to train on")
       ->required();
   command->add_flag("--quick", options->quick,
-                    "Run a smaller version that takes about 20 minutes on 2 CPU cores");
+                    "Run a smaller version that takes about an hour on 2 CPU cores");
   command
-      ->add_option("--steps", options->steps, "Optimizer steps (default: 500, or 40 with --quick)")
+      ->add_option("--steps", options->steps, "Optimizer steps (default: 500, or 400 with --quick)")
       ->check(CLI::Range(5, 1'000'000));
+  command->add_flag("--auto-only", options->auto_only,
+                    "Leave out the four runs in collective mode");
   declare_results(*command, options->results);
   command->add_option("--plot", options->plot, "Plot loss against time to this SVG file");
   command->footer(

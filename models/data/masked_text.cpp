@@ -1,7 +1,9 @@
 #include "models/data/masked_text.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <fmt/format.h>
+#include <numbers>
 #include <span>
 #include <utility>
 
@@ -135,6 +137,19 @@ void MaskedText::hide(std::size_t first, std::size_t count, TextBatch& batch) {
       batch.tokens[i] = static_cast<Token>(SpecialTokens::first_piece + random_.below(pieces));
     }
   }
+}
+
+double loss_by_frequencies(const TokenisedText& text, std::span<const TextBatch> batches) {
+  std::vector<double> counts(text.vocabulary, 1);  // so that an unseen token has a finite loss
+  for (const Token token : text.tokens) ++counts[token];
+  const auto all = static_cast<double>(text.vocabulary + text.tokens.size());
+  double loss = 0;
+  double hidden = 0;
+  for (const TextBatch& batch : batches) {
+    for (const Token token : batch.truth) loss -= std::log(counts[token] / all);
+    hidden += static_cast<double>(batch.truth.size());
+  }
+  return loss / hidden + std::numbers::ln2;
 }
 
 }  // namespace moshpit

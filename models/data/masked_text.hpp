@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "base/random.hpp"
@@ -66,5 +67,9 @@ class MaskedText {
   Random random_;
   std::vector<std::uint32_t> candidates_;
 };
+
+// The loss, in nats, of a model that knows only how frequent each token is in `text`, and guesses
+// the order. Requires: some token of the batches is hidden.
+double loss_by_frequencies(const TokenisedText& text, std::span<const TextBatch> batches);
 
 }  // namespace moshpit

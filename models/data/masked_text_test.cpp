@@ -1,6 +1,7 @@
 #include "models/data/masked_text.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <gtest/gtest.h>
 #include <set>
 
@@ -28,6 +29,15 @@ std::vector<Token> restored(const TextBatch& batch) {
   std::vector<Token> tokens = batch.tokens;
   for (std::size_t i = 0; i < batch.hidden.size(); ++i) tokens[batch.hidden[i]] = batch.truth[i];
   return tokens;
+}
+
+TEST(MaskedText, TheLossByFrequenciesIsThatOfTheTrainingText) {
+  const TokenisedText text{2, {0, 0, 0, 0, 0, 0}, {}, {}};
+  std::vector<TextBatch> batches(2);
+  batches[0].truth = {0, 0};
+  batches[1].truth = {1};
+  const double of_tokens = -(2 * std::log(7.0 / 8) + std::log(1.0 / 8)) / 3;
+  EXPECT_NEAR(loss_by_frequencies(text, batches), of_tokens + std::log(2.0), 1e-12);
 }
 
 TEST(MaskedText, ExamplesAreTwoPartsInOrderOrSwapped) {

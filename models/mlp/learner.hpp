@@ -37,6 +37,8 @@ class Learner {
   virtual std::optional<Error> problem() const { return std::nullopt; }
   // On data that nobody trains on.
   virtual Evaluation evaluate(const GoesOn& goes_on = to_the_end) = 0;
+  // Of a language model: the loss on those data if it knew only how frequent each token is.
+  virtual std::optional<double> loss_by_frequencies() const { return std::nullopt; }
 
   // From now on it computes and reads on the thread that asks, and on no other: a share of one core
   // is measured there. Requires: nothing was asked of work() yet.

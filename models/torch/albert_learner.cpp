@@ -101,6 +101,10 @@ class AlbertLearner final : public Learner {
     return {kept.loss(), kept.token_accuracy};
   }
 
+  std::optional<double> loss_by_frequencies() const override {
+    return moshpit::loss_by_frequencies(shared_->train, shared_->kept);
+  }
+
   void work_alone() override { compute_on_the_calling_thread(); }
   std::string vocabulary() const override { return shared_->vocabulary; }
 

@@ -10,15 +10,6 @@
 namespace moshpit {
 namespace {
 
-double target_of(const LossCurve& alone, const Lesson& lesson) {
-  const double steps = target_share * static_cast<double>(lesson.steps);
-  double loss = alone.front().loss;
-  for (const LossPoint& point : alone) {
-    if (static_cast<double>(point.steps) <= steps) loss = std::min(loss, point.loss);
-  }
-  return loss;
-}
-
 double charged_samples_per_second(const LossCurve& curve, const Fleet& fleet,
                                   const Lesson& lesson) {
   const LossPoint& last = curve.back();
@@ -43,32 +34,42 @@ AlbertAtSpeed at_speed(double speed, const LossCurve& curve, const LossCurve& al
 
 }  // namespace
 
+double target_of(const LossCurve& alone, const Lesson& lesson) {
+  const double steps = target_share * static_cast<double>(lesson.steps);
+  double loss = alone.front().loss;
+  for (const LossPoint& point : alone) {
+    if (static_cast<double>(point.steps) <= steps) loss = std::min(loss, point.loss);
+  }
+  return loss;
+}
+
 AlbertComparison compare(const AlbertRuns& runs, const Fleet& fleet,
                          const std::vector<Absence>& absences, const Lesson& lesson) {
-  MOSHPIT_ASSERT(!runs.alone.empty() && !runs.overlapped.empty() && !runs.waiting.empty());
+  MOSHPIT_ASSERT(!runs.alone.empty() && runs.overlapped.empty() == runs.waiting.empty());
   AlbertComparison comparison;
   comparison.target = target_of(runs.alone, lesson);
   const auto add = [&](std::string word, std::string title, LossCurve curve, double predicted) {
+    if (curve.empty()) return std::optional<LossPoint>();
     const double measured = charged_samples_per_second(curve, fleet, lesson);
     const auto reached = first_at(curve, comparison.target);
     comparison.methods.push_back(
         {std::move(word), std::move(title), std::move(curve), predicted, measured, reached});
+    return reached;
   };
-  add("machine", "one machine", on_machine(runs.alone, fleet), predicted_on_machine(fleet));
-  add("moshpit", "Moshpit, overlap", runs.overlapped, predicted_swarm(fleet, lesson, true));
+  const auto machine =
+      add("machine", "one machine", on_machine(runs.alone, fleet), predicted_on_machine(fleet));
+  const auto moshpit =
+      add("moshpit", "Moshpit, overlap", runs.overlapped, predicted_swarm(fleet, lesson, true));
   add("moshpit_waiting", "Moshpit", runs.waiting, predicted_swarm(fleet, lesson, false));
   add("all_reduce", "AR-SGD on the peers", on_peers_all_reduced(runs.alone, fleet, absences),
       predicted_all_reduced(fleet));
-  if (!runs.in_auto_mode.empty()) {
-    add("moshpit_auto", "Moshpit, auto mode", runs.in_auto_mode, predicted_in_auto_mode(fleet));
-    comparison.speedup_auto = ratio(comparison.methods[0].reached,
-                                    comparison.methods.back().reached, &LossPoint::seconds);
-  }
-  const auto& machine = comparison.methods[0].reached;
-  const auto& moshpit = comparison.methods[1].reached;
+  const auto in_auto_mode =
+      add("moshpit_auto", "Moshpit, auto mode", runs.in_auto_mode, predicted_in_auto_mode(fleet));
+  comparison.speedup_auto = ratio(machine, in_auto_mode, &LossPoint::seconds);
   comparison.speedup = ratio(machine, moshpit, &LossPoint::seconds);
   comparison.cost_ratio = ratio(machine, moshpit, &LossPoint::dollars);
   for (const auto& [speed, curve] : runs.at_speeds) {
+    if (curve.empty()) continue;
     comparison.speeds.push_back(at_speed(speed, curve, runs.alone, fleet, comparison.target));
   }
   return comparison;

@@ -30,7 +30,7 @@ struct AlbertAtSpeed {
 
 struct AlbertComparison {
   double target = 0;  // the loss of the machine after most of its steps
-  // The machine, Moshpit overlapped, Moshpit waiting, AR-SGD on the peers, and auto mode if it ran.
+  // Those that ran, of the machine, Moshpit overlapped and waiting, AR-SGD, and auto mode.
   std::vector<AlbertMethod> methods;
   std::optional<double> speedup;     // the machine's time to the target by Moshpit's, overlapped
   std::optional<double> cost_ratio;  // the same of dollars
@@ -51,8 +51,9 @@ struct AlbertRuns {
 // The target is the machine's loss when this share of its steps is made, so that whoever learns a
 // little less from a sample still comes to it.
 inline constexpr double target_share = 0.8;
+double target_of(const LossCurve& alone, const Lesson& lesson);
 
-// Requires: curves with points.
+// Requires: `alone` has points, and both or neither of `overlapped` and `waiting`.
 AlbertComparison compare(const AlbertRuns& runs, const Fleet& fleet,
                          const std::vector<Absence>& absences, const Lesson& lesson);
 

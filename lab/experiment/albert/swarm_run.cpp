@@ -90,7 +90,7 @@ RunPlan Swarm::run_plan() {
   plan.grid = Grid::fitting(fleet_.peers.size(), is_auto() ? plan.largest_group : largest_group);
   plan.model = probe_->name();
   if (is_auto()) {
-    plan.steps = steps_for(plan, 2 * lesson_.steps);  // it is stopped in the middle, as all are
+    plan.steps = steps_for(plan, lesson_.steps + 1);  // it is stopped before the last average
     return plan;
   }
   plan.target_batch = static_cast<double>(lesson_.batch);
@@ -226,7 +226,9 @@ SwarmOutcome Swarm::run(const GoOn& go_on) {
   for (const Absence& absence : absences_) {
     world_.at(began_ + absence.from, [this, absence] { take_away(absence); });
   }
-  const auto made = [this] { return steps_made_ >= lesson_.steps; };
+  const auto made = [this] {
+    return steps_made_ >= lesson_.steps || outcome_.curve.back().loss <= plan_.enough;
+  };
   while (!made() && go_on(share())) world_.run_until(made, world_.now() + glance);
   return outcome();
 }
@@ -237,6 +239,23 @@ SwarmOutcome run_swarm(const Fleet& fleet, const std::vector<Absence>& absences,
                        const Lesson& lesson, const SwarmPlan& plan, const LearnerSource& source,
                        const GoOn& go_on) {
   return Swarm(fleet, absences, lesson, plan, source).run(go_on);
+}
+
+// With the whole batch in each step, a slow GPU's momentum is 50 of the run's steps old. The
+// machine's learning rate is too high, because auto mode raises it for the fleet's batch by itself.
+SwarmOutcome run_in_auto_mode(Fleet fleet, const std::vector<Absence>& absences, Lesson lesson,
+                              double target, const LearnerSource& source, const GoOn& go_on) {
+  constexpr unsigned finer = 4;
+  constexpr double share_of_rate = 0.35;
+  fleet.charged_batch /= finer;
+  lesson.batch /= finer;
+  lesson.evaluate_every *= finer;
+  lesson.steps = finer * std::max(lesson.steps, static_cast<std::uint64_t>(lesson.rate.total));
+  lesson.rate.warm_up *= finer;
+  lesson.rate.total *= finer;
+  lesson.rate.peak *= share_of_rate;
+  const SwarmPlan plan{.seed = lesson.seed, .mode = TrainingMode::automatic, .enough = target};
+  return run_swarm(fleet, absences, lesson, plan, source, go_on);
 }
 
 }  // namespace moshpit

@@ -40,12 +40,18 @@ struct SwarmPlan {
   std::uint32_t overlap = 0;
   std::uint64_t seed = 1;                        // of the world
   TrainingMode mode = TrainingMode::collective;  // or automatic, which ignores the overlap
+  double enough = 0;                             // a loss at which the run stops early
 };
 
 // Requires: at least two peers, lesson.batch > 0. The absences outlast the run.
 SwarmOutcome run_swarm(const Fleet& fleet, const std::vector<Absence>& absences,
                        const Lesson& lesson, const SwarmPlan& plan, const LearnerSource& source,
                        const GoOn& go_on);
+
+// The same in auto mode, with a script for one GPU: a smaller batch, and a learning rate for that.
+// It goes on until it has the target loss, or to the end of the schedule.
+SwarmOutcome run_in_auto_mode(Fleet fleet, const std::vector<Absence>& absences, Lesson lesson,
+                              double target, const LearnerSource& source, const GoOn& go_on);
 
 // Samples of a batch of this peer: as many as it makes in a second, but at least one.
 std::size_t batch_of(const FleetPeer& peer, const Fleet& fleet, const Lesson& lesson);

@@ -55,12 +55,20 @@ TEST(SwarmRun, WhatPreemptedPeersHadIsLostAndNotCounted) {
 
 TEST(SwarmRun, InAutoModeNobodyWaitsAndPreemptedPeersReturn) {
   const Fleet fleet = small_fleet(12);
-  const SwarmOutcome outcome = run_swarm(fleet, draw_absences(fleet, 1h, 3), small_lesson(),
-                                         {.mode = TrainingMode::automatic}, cheap_learner, always);
+  const SwarmOutcome outcome = run_in_auto_mode(fleet, draw_absences(fleet, 1h, 3), small_lesson(),
+                                                0, cheap_learner, always);
   const LossPoint& last = outcome.curve.back();
   EXPECT_GT(outcome.returns_with_state, 3u);
   EXPECT_LT(last.loss, 0.1 * outcome.curve.front().loss);
   EXPECT_NEAR(last.samples / last.seconds / predicted_in_auto_mode(fleet), 1, 0.25);
+}
+
+TEST(SwarmRun, InAutoModeItStopsAtTheTarget) {
+  const LossCurve curve =
+      run_in_auto_mode(small_fleet(4), {}, small_lesson(), 4, cheap_learner, always).curve;
+  ASSERT_GT(curve.size(), 1u);
+  EXPECT_LE(curve.back().loss, 4);
+  EXPECT_GT(curve[curve.size() - 2].loss, 4);
 }
 
 TEST(SwarmRun, IsTheSameTwice) {

@@ -18,7 +18,7 @@ namespace {
 constexpr Duration horizon = std::chrono::hours(200);
 constexpr std::uint64_t fleet_seed = 1;
 
-// What is the same for all. `quick` fits 20 minutes of two processors, the rest 8 hours.
+// What is the same for all.
 struct AlbertScale {
   AlbertChoice model;
   Lesson lesson;
@@ -29,9 +29,10 @@ AlbertScale scale_of(const AlbertExperiment& options) {
   scale.model.data = options.data;
   scale.lesson.seed = fleet_seed;
   if (options.quick) {
+    scale.model.sequence = 16;  // so that it learns from the context within a few hundred steps
     scale.lesson.batch = 512;
-    scale.lesson.steps = 40;
-    scale.lesson.evaluate_every = 1;
+    scale.lesson.steps = 400;
+    scale.lesson.evaluate_every = 10;
   } else {
     scale.model.vocabulary = 2000;
     scale.model.sequence = 128;
@@ -106,7 +107,8 @@ int run_albert_experiment(const AlbertExperiment& options, const Output& output,
   };
   const AlbertSetting setting{
       *fleet, absences, scale.lesson,
-      fmt::format("{} rate {} text {}", describe(scale), scale.lesson.rate.peak, *text)};
+      fmt::format("{} rate {} text {}", describe(scale), scale.lesson.rate.peak, *text),
+      options.auto_only};
   const auto outcomes = make_albert_runs(setting, learners, *kept, output, interrupt);
   if (!outcomes) return output.fail(outcomes.error());
   if (!*outcomes) return Interrupt::exit_code;

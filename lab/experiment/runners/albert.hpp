@@ -16,6 +16,7 @@ struct AlbertExperiment {
   std::string plot;
   std::uint64_t steps = 0;  // of the optimizer; 0: as many as the scale has
   bool quick = false;
+  bool auto_only = false;  // leaves out the runs in collective mode
   bool json = false;
 };
 

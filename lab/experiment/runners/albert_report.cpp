@@ -103,6 +103,7 @@ json method_json(const AlbertMethod& method) {
 }
 
 json swarm_json(const SwarmOutcome& swarm) {
+  if (swarm.curve.empty()) return nullptr;
   return {{"averaging_seconds", swarm.averaging_seconds},
           {"members", swarm.members},
           {"rounds", swarm.rounds},
@@ -123,18 +124,20 @@ AlbertFindings find_out(const AlbertOutcomes& outcomes, const Fleet& fleet,
                   outcomes.waiting.curve,
                   {{slower_speed, outcomes.slower.curve}, {faster_speed, outcomes.faster.curve}},
                   outcomes.in_auto_mode.curve};
-  return {compare(runs, fleet, absences, lesson), outcomes.overlapped, outcomes.waiting};
+  return {compare(runs, fleet, absences, lesson), outcomes.overlapped, outcomes.waiting,
+          outcomes.in_auto_mode, outcomes.loss_by_frequencies};
 }
 
 std::string albert_text(const AlbertFindings& found) {
-  return fmt::format(
-             "The target is the single machine's loss after {:.0f} % of its steps: {:.3f}. Times "
-             "are simulated.\n\n",
-             100 * target_share, found.comparison.target) +
-         table(found.comparison) +
-         fmt::format("\nSpeed-up of auto mode: {}. In collective mode:\n",
-                     ratio_of(found.comparison.speedup_auto)) +
-         comparison_sentences(found.comparison) +
+  std::string text = fmt::format(
+      "The target is the single machine's loss after {:.0f} % of its steps: {:.3f}. Token "
+      "frequencies alone give {}. Times are simulated.\n\n{}\nSpeed-up of auto mode: {}, with {} "
+      "preemptions.\n",
+      100 * target_share, found.comparison.target, ratio_of(found.loss_by_frequencies),
+      table(found.comparison), ratio_of(found.comparison.speedup_auto),
+      found.in_auto_mode.preemptions);
+  if (found.overlapped.curve.empty()) return text;
+  return text + "In collective mode:\n" + comparison_sentences(found.comparison) +
          swarm_sentences("Moshpit, overlap", found.overlapped) +
          swarm_sentences("Moshpit", found.waiting) + speeds_text(found.comparison);
 }
@@ -152,13 +155,15 @@ json albert_json(const AlbertFindings& found) {
   }
   return {{"event", "albert"},
           {"target_loss", comparison.target},
+          {"loss_by_frequencies", or_null(found.loss_by_frequencies)},
           {"speedup", or_null(comparison.speedup)},
           {"speedup_auto", or_null(comparison.speedup_auto)},
           {"cost_ratio", or_null(comparison.cost_ratio)},
           {"methods", methods},
           {"other_speeds", speeds},
           {"moshpit", swarm_json(found.overlapped)},
-          {"moshpit_waiting", swarm_json(found.waiting)}};
+          {"moshpit_waiting", swarm_json(found.waiting)},
+          {"moshpit_auto", swarm_json(found.in_auto_mode)}};
 }
 
 std::string albert_picture(const AlbertFindings& found, const std::string& title) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,8 @@ struct AlbertFindings {
   AlbertComparison comparison;
   SwarmOutcome overlapped;
   SwarmOutcome waiting;
+  SwarmOutcome in_auto_mode;
+  std::optional<double> loss_by_frequencies;
 };
 
 AlbertFindings find_out(const AlbertOutcomes& outcomes, const Fleet& fleet,

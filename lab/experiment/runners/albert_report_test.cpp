@@ -12,7 +12,7 @@ LossCurve line(double seconds, double dollars, double last_loss) {
   return {{0, 0, 0, 0, 8}, {100, 6400, seconds, dollars, last_loss}};
 }
 
-AlbertFindings some_findings() {
+AlbertFindings some_findings(bool auto_only = false) {
   Fleet fleet;
   fleet.machine = {2, 2, 10, 1e9, 20us};
   fleet.peers.assign(9, {"test", 1, 1, 1e6});
@@ -26,13 +26,15 @@ AlbertFindings some_findings() {
   lesson.steps = 100;
   AlbertOutcomes outcomes;
   outcomes.alone = {{0, 0, 0, 0, 8}, {80, 5120, 0, 0, 5}, {100, 6400, 0, 0, 4.5}};
+  outcomes.in_auto_mode.curve = line(320, 1, 5);
+  outcomes.loss_by_frequencies = 6.5;
+  if (auto_only) return find_out(outcomes, fleet, {}, lesson);
   outcomes.overlapped.curve = line(640, 1, 5);
   outcomes.overlapped.samples = {7000, 6400, 500, 100};
   outcomes.waiting.curve = line(1000, 2, 5.5);
   outcomes.waiting.samples = {7000, 6400, 500, 100};
   outcomes.slower.curve = line(1280, 1, 5);
   outcomes.faster.curve = line(600, 1, 5.1);
-  outcomes.in_auto_mode.curve = line(320, 1, 5);
   return find_out(outcomes, fleet, {}, lesson);
 }
 
@@ -49,6 +51,19 @@ TEST(AlbertReport, TellsMachinesEverything) {
   EXPECT_EQ(report["other_speeds"][0].at("speed"), 0.75);
   EXPECT_TRUE(report["other_speeds"][1].at("speedup").is_null());
   EXPECT_EQ(report.at("moshpit").at("samples_lost"), 500);
+}
+
+TEST(AlbertReport, LeavesOutWhatDidNotRun) {
+  const nlohmann::json report = albert_json(some_findings(true));
+  EXPECT_EQ(report.at("methods").size(), 3u);
+  EXPECT_NEAR(report.at("speedup_auto"), 4, 0.01);
+  EXPECT_EQ(report.at("loss_by_frequencies"), 6.5);
+  EXPECT_TRUE(report.at("speedup").is_null());
+  EXPECT_TRUE(report.at("moshpit").is_null());
+  EXPECT_TRUE(report.at("other_speeds").empty());
+  const std::string text = albert_text(some_findings(true));
+  EXPECT_NE(text.find("frequencies alone give 6.50"), std::string::npos) << text;
+  EXPECT_EQ(text.find("collective"), std::string::npos) << text;
 }
 
 TEST(AlbertReport, TellsPeopleHowMuchSooner) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <fmt/format.h>
+#include <span>
 
 #include "app/system/output.hpp"
 #include "lab/experiment/albert/machine_run.hpp"
@@ -22,13 +23,14 @@ struct Run {
   TrainingMode mode = TrainingMode::collective;
 };
 
-// The main comparison first.
-constexpr std::array all_runs{Run{"moshpit, auto mode", true, 0, 1, TrainingMode::automatic},
-                              Run{"one machine", false, 0, 1},
+// The first sets the target.
+constexpr std::array all_runs{Run{"one machine", false, 0, 1},
+                              Run{"moshpit, auto mode", true, 0, 1, TrainingMode::automatic},
                               Run{"moshpit", true, whole_overlap, 1},
                               Run{"moshpit at 75 %", true, whole_overlap, slower_speed},
                               Run{"moshpit at 125 %", true, whole_overlap, faster_speed},
                               Run{"moshpit, waiting", true, 0, 1}};
+constexpr std::size_t runs_without_collective_mode = 2;
 constexpr std::uint64_t percents = 100;
 // Where there is no terminal to draw a bar on, a sentence tells how far a run is.
 constexpr std::uint64_t said_every = 20;
@@ -72,32 +74,49 @@ class AlbertRunner {
  public:
   AlbertRunner(const AlbertSetting& setting, KeyedLines& kept, const Output& output,
                const Interrupt& interrupt)
-      : setting_(setting), kept_(kept), output_(output), interrupt_(interrupt) {
-    for (std::size_t i = 0; i < all_runs.size(); ++i) {
+      : setting_(setting),
+        kept_(kept),
+        output_(output),
+        interrupt_(interrupt),
+        wanted_(setting.auto_only ? runs_without_collective_mode : all_runs.size()) {
+    for (std::size_t i = 0; i < wanted_; ++i) {
       if (const auto found = kept.find(key(i))) outcomes_[i] = outcome_from(*found);
     }
   }
 
   bool complete() const {
-    return std::ranges::none_of(outcomes_, [](const auto& o) { return o.curve.empty(); });
+    return std::ranges::none_of(std::span(outcomes_).first(wanted_),
+                                [](const auto& o) { return o.curve.empty(); });
   }
 
   // Two at a time: each is one thread's work and independent of the others.
   void run(const LearnerSource& source) {
-    ProgressBar bar("all runs", percents * all_runs.size());
+    if (const auto loss = source(0, 1)->loss_by_frequencies()) kept_.add(frequencies_key(), *loss);
+    ProgressBar bar("all runs", percents * wanted_);
     bar_ = &bar;
-    auto made = side_by_side<SwarmOutcome>(all_runs.size(), 2, interrupt_, [&](std::size_t i) {
+    if (outcomes_[0].curve.empty()) {
+      SwarmOutcome alone = one(0, source);
+      if (interrupt_.requested()) return;
+      outcomes_[0] = std::move(alone);
+    }
+    auto made = side_by_side<SwarmOutcome>(wanted_, 2, interrupt_, [&](std::size_t i) {
       return outcomes_[i].curve.empty() ? one(i, source) : outcomes_[i];
     });
     if (made) std::ranges::move(*made, outcomes_.begin());
   }
 
   AlbertOutcomes outcomes() const {
-    return {outcomes_[1].curve, outcomes_[2], outcomes_[5],
-            outcomes_[3],       outcomes_[4], outcomes_[0]};
+    return {.alone = outcomes_[0].curve,
+            .overlapped = outcomes_[2],
+            .waiting = outcomes_[5],
+            .slower = outcomes_[3],
+            .faster = outcomes_[4],
+            .in_auto_mode = outcomes_[1],
+            .loss_by_frequencies = kept_.find_as<double>(frequencies_key())};
   }
 
  private:
+  std::string frequencies_key() const { return setting_.name + " | token frequencies"; }
   std::string key(std::size_t index) const {
     return fmt::format("{} | {}", setting_.name, all_runs.at(index).name);
   }
@@ -130,14 +149,19 @@ class AlbertRunner {
       outcome.curve = learn_alone(setting_.lesson, source, go_on);
       return outcome;
     }
+    if (run.mode == TrainingMode::automatic) {
+      return run_in_auto_mode(setting_.fleet, setting_.absences, setting_.lesson,
+                              target_of(outcomes_[0].curve, setting_.lesson), source, go_on);
+    }
     return run_swarm(with_peer_speed(setting_.fleet, run.speed), setting_.absences, setting_.lesson,
-                     {run.overlap, setting_.lesson.seed, run.mode}, source, go_on);
+                     {run.overlap, setting_.lesson.seed}, source, go_on);
   }
 
   const AlbertSetting& setting_;
   KeyedLines& kept_;
   const Output& output_;
   const Interrupt& interrupt_;
+  std::size_t wanted_;  // the first of all_runs
   ProgressBar* bar_ = nullptr;
   std::array<SwarmOutcome, all_runs.size()> outcomes_;
 };

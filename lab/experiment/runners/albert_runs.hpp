@@ -17,6 +17,7 @@ namespace moshpit {
 // any device makes meanwhile.
 inline constexpr std::uint32_t whole_overlap = 1000;
 
+// A run that was left out has an empty curve.
 struct AlbertOutcomes {
   LossCurve alone;
   SwarmOutcome overlapped;
@@ -24,6 +25,7 @@ struct AlbertOutcomes {
   SwarmOutcome slower;  // overlapped, devices at slower_speed
   SwarmOutcome faster;
   SwarmOutcome in_auto_mode;
+  std::optional<double> loss_by_frequencies;
 };
 inline constexpr double slower_speed = 0.75;
 inline constexpr double faster_speed = 1.25;
@@ -33,6 +35,7 @@ struct AlbertSetting {
   const std::vector<Absence>& absences;
   const Lesson& lesson;
   std::string name;  // of model, text and lesson: runs with another one are other runs
+  bool auto_only = false;
 };
 
 // `source` is asked for only if a run is missing. Nothing if it was interrupted.
