@@ -94,7 +94,7 @@ void declare_albert(CLI::App& experiment, int& exit_code) {
   command->add_option("--data", options->data, "Text file, or folder of text files, to train on")
       ->required();
   command->add_flag("--quick", options->quick,
-                    "Run a smaller version that takes about an hour on 2 CPU cores");
+                    "Run a smaller version, with a tiny model and 16 tokens a sequence");
   command
       ->add_option("--steps", options->steps, "Optimizer steps (default: 500, or 400 with --quick)")
       ->check(CLI::Range(5, 1'000'000));
