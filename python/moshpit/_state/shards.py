@@ -4,12 +4,13 @@ import sys
 from typing import Any
 
 from torch import Tensor
+from torch.nn import Parameter
+
+_PLAIN = (Tensor, Parameter)  # every step asks about each, so these are told apart quickly
 
 
 def is_sharded(tensor: Tensor) -> bool:
-    # The import is slow, and nobody has a DTensor without it.
-    api = sys.modules.get("torch.distributed.tensor")
-    return api is not None and isinstance(tensor, api.DTensor)
+    return type(tensor) not in _PLAIN and isinstance(tensor, getattr(_api(), "DTensor", ()))
 
 
 def local_part(tensor: Any) -> Tensor:
@@ -35,7 +36,7 @@ def norm_of_shards(tensor: Any, norm: Tensor) -> Tensor:
     """Combines each rank's norm of values that are sharded as `tensor` is."""
     if not is_sharded(tensor):
         return norm
-    partial = sys.modules["torch.distributed.tensor"].Partial()
+    partial = _api().Partial()
     placements = [one if one.is_replicate() else partial for one in tensor.placements]
     squares = type(tensor).from_local(norm.square(), tensor.device_mesh, placements)
     whole: Tensor = squares.full_tensor().sqrt()
@@ -46,6 +47,11 @@ def shard_like(tensor: Any, whole: Tensor) -> Tensor:
     """Cuts `whole`, which every rank has, as `tensor` is cut, and returns this rank's part."""
     if not is_sharded(tensor):
         return whole
-    distribute = sys.modules["torch.distributed.tensor"].distribute_tensor
+    distribute = _api().distribute_tensor
     return local_part(distribute(whole.to(tensor.dtype), tensor.device_mesh, tensor.placements,
                                  src_data_rank=None))
+
+
+def _api() -> Any:
+    """The import is slow, and nobody has a DTensor without it. PyTorch 2.4 has no public one."""
+    return sys.modules.get("torch.distributed.tensor")
