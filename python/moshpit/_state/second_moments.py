@@ -138,8 +138,8 @@ class _Moment(NamedTuple):
         moved = _moved_blocks(whole, torch.stack([now, given[0] if given else now, mean]),
                               self._correction(1))
         for block, new, floor in zip(_blocks_of(whole), moved, self._floors(whole)):
-            rounded = torch.maximum(new, floor).to(block.dtype)
-            block.copy_(torch.where(rounded.isfinite(), rounded, block))
+            rounded = new.clamp_(min=floor).to(block.dtype)
+            block.copy_(torch.where(rounded < math.inf, rounded, block))
         if is_sharded(self.values):
             assign(self.values, whole)
 
@@ -151,7 +151,7 @@ class _Moment(NamedTuple):
             return
         scale = self._correction(1) / (_LONGEST_STEP * self._correction(0))**2
         for block, firsts in zip(_blocks_of(whole), _blocks_of(gathered(first))):
-            yield torch.minimum(_widened(firsts).square().mul_(scale), block)
+            yield _widened(firsts).square().mul_(scale).clamp_(max=block)
 
     def _correction(self, which: int) -> _Number:
         """Returns the bias correction of the first (0) or second (1) moment. It is never zero."""
@@ -187,7 +187,7 @@ def _moved_blocks(whole: Tensor, summaries: Tensor, correction: _Number) -> Iter
     shape = whole.shape if whole.dim() else (1,)
     rows, columns = summaries[:, :shape[0]], summaries[:, shape[0]:]
     column_factors: _Number = 1.0
-    pattern = correction
+    pattern = summaries.new_ones(()) * correction
     if columns.numel():
         now, given, mean = columns.view(3, *shape[1:])
         pattern = mean / mean.mean() * correction
@@ -195,8 +195,8 @@ def _moved_blocks(whole: Tensor, summaries: Tensor, correction: _Number) -> Iter
     blocks = _blocks_of(whole)
     by_row = rows.view(3, -1, *[1] * (len(shape) - 1)).split(len(blocks[0]), 1)
     for block, (now, given, mean) in zip(blocks, by_row):
-        scaled = _widened(block) * _factors(now, given, mean) * column_factors
-        yield torch.where(now > 0, scaled, mean * pattern)
+        scaled = (_widened(block) * _factors(now, given, mean)).mul_(column_factors)
+        yield scaled.addcmul_(mean.masked_fill(now > 0, 0), pattern)  # for rows of zeros
 
 
 def _factors(now: Tensor, given: Tensor, mean: Tensor) -> Tensor:
