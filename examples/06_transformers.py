@@ -34,7 +34,7 @@ trainer = Trainer(model, TrainingArguments(
     learning_rate=2e-3 if args.lora else 1e-4, warmup_steps=0.1, save_strategy="no",
     logging_steps=20),
     train_dataset=training, eval_dataset=held_out)
-moshpit.attach(trainer, share_epochs=args.steps < 0, run=args.run,  # added
+moshpit.attach(trainer, keep_batch=True, run=args.run,  # added
                min_peers=args.min_peers)
 before = trainer.evaluate()["eval_loss"]
 trainer.train()

@@ -33,6 +33,6 @@ data = TensorDataset(points, (points.norm(dim=1) > 1).long())
 model = Classifier()
 trainer = lightning.Trainer(max_epochs=5, gradient_clip_val=1.0, logger=False,
                             enable_checkpointing=False)
-moshpit.attach(trainer, share_epochs=True, min_peers=2)  # added
+moshpit.attach(trainer, keep_batch=True, min_peers=2)  # added
 trainer.fit(model, DataLoader(data, 32, shuffle=True))
 print(f"done: loss {model.training_step(list(data.tensors)):.6f}")

@@ -11,10 +11,11 @@ model = torch.nn.Sequential(torch.nn.Linear(2, 64), torch.nn.ReLU(), torch.nn.Li
 
 optimizer = moshpit.Optimizer(
     model, torch.optim.AdamW(model.parameters(), lr=0.01),
-    samples=2000 * 32, batch_size=32,  # all machines together, so more of them end sooner
-    min_peers=2,                       # with run="FOLDER": checkpoints, and no invite to copy
+    steps=2000, batch_size=32,
+    keep_batch=True,  # the machines divide each batch, so more of them end sooner
+    min_peers=2,      # with run="FOLDER": checkpoints, and no invite to copy
     scheduler=lambda inner: CosineAnnealingLR(inner, 2000), max_grad_norm=1.0)
-loader = DataLoader(data, 32, sampler=optimizer.sampler(data))
+loader = DataLoader(data, 32, shuffle=True)
 with optimizer:                              # at the end all peers hold the same model
     for x, y in optimizer.batches(loader):   # repeats the loader until the run is over
         optimizer.zero_grad()

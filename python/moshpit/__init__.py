@@ -28,7 +28,7 @@ __all__ = [
     "Checkpoint", "Error", "LostPeer", "MemberStatus", "Peer", "RoundReport", "RunPlan",
     "SharedFolder", "Snapshot", "StepHandle", "StepOutcome", "StepReport", "TorchModel",
     "TrainedModel", "Trainer", "TrainingWarning", "TransformersCallback", "load_newest_checkpoint",
-    "load_state_dict", "plan_for", "save_checkpoint", "steps_for", "with_samples"]
+    "is_writer", "load_state_dict", "plan_for", "save_checkpoint", "steps_for", "with_samples"]
 
 installation.warn_about_shared_files()
 moved.register_former_modules()
@@ -58,6 +58,15 @@ class TrainingWarning(UserWarning):
 
     To stop on these warnings: warnings.simplefilter("error", moshpit.TrainingWarning).
     """
+
+
+def is_writer() -> bool:
+    """Is true in one process of the run, and in a script that has joined none.
+
+    Let that process push to a hub, or send a report. See also Optimizer.is_writer.
+    """
+    from moshpit._base import environment
+    return environment.is_writer
 
 
 def __getattr__(name: str) -> object:

@@ -13,13 +13,14 @@ from torch.nn import Module
 from torch.utils.data import Sampler
 
 from moshpit import Error
-from moshpit._base import log
+from moshpit._base import environment, log, versions
 from moshpit._base.arguments import positive_number, whole_number
 from moshpit._base.patches import Patches
-from moshpit._data.batches import BatchWatch, repeated
+from moshpit._data.batches import BatchWatch
 from moshpit._data.feed import Feed
+from moshpit._data.pace import Pace
 from moshpit._integrations.accelerate import prepared_of
-from moshpit._integrations.loaders import adopt
+from moshpit._integrations.loop import Loop, epoch_watch
 from moshpit._run.claims import take_over
 from moshpit._run.length import length_from
 from moshpit._run.loop_state import LoopState
@@ -38,8 +39,6 @@ from moshpit._step.weight_probe import WeightProbe
 
 T = TypeVar("T")
 
-_ACCUMULATION_SEEN_AFTER = 8  # steps in a row; GradScaler skips fewer
-
 
 def _not_compiled(function: T) -> T:
     disable: Any = getattr(getattr(torch, "compiler", None), "disable", None)
@@ -50,9 +49,8 @@ class Optimizer(Optimizers):
     """Trains a model together with other machines, which all run the same script.
 
     optimizer = moshpit.Optimizer(model, AdamW(model.parameters()), samples=640_000, batch_size=32)
-    loader = DataLoader(data, 32, sampler=optimizer.sampler(data))
     with optimizer:
-        for x, y in optimizer.batches(loader):
+        for x, y in optimizer.batches(DataLoader(data, 32, shuffle=True)):
             optimizer.zero_grad()
             model(x, y).backward()
             optimizer.step()
@@ -79,6 +77,8 @@ class Optimizer(Optimizers):
             that all peers make together. A peer that joins late makes only the remaining ones.
         batch_size: The samples behind one call of step() in this process, with all micro-batches
             of a gradient accumulation.
+        keep_batch: The machines divide this batch among them, in batches() and epochs(). They
+            then make the script's own `steps` together, each in less time.
         run: A folder that all machines share and that gets the checkpoints, or an invite. The
             default is $MOSHPIT_INVITE, or else a new run, whose invite is printed. With an invite
             from `moshpit invite new`, the machines also agree on who starts or resumes the run.
@@ -106,7 +106,9 @@ class Optimizer(Optimizers):
                  max_grad_norm: Optional[float] = None, checkpoint_every: Optional[float] = None,
                  timeout: float = 30.0, average_moments: bool = True,
                  also_average: Iterable[str] = (), checkpoints: RunArgument = None,
-                 page: Union[int, str, None] = None, **options: Any) -> None:
+                 page: Union[int, str, None] = None, keep_batch: bool = False,
+                 **options: Any) -> None:
+        versions.require("torch")
         if not isinstance(model, Module):
             raise Error("invalid_argument", "The first argument must be the model, and the second "
                                             "its optimizer: Optimizer(model, AdamW(...), ...).")
@@ -117,8 +119,10 @@ class Optimizer(Optimizers):
         self._given: OneOrMore = self._prepared.wrapper if self._prepared else self.members
         self.inner = as_one(self.members)
         self.batch_size = positive_number("batch_size", batch_size)
-        length = length_from(steps, samples, self.batch_size * count_of_ranks(), options)
-        settings = RunSettings(run, length, options, checkpoints, page)
+        length = self._length = length_from(steps, samples, self.batch_size * count_of_ranks(),
+                                            keep_batch, options)
+        settings = RunSettings(length, environment.applied_to(
+            {"run": run, "checkpoints": checkpoints, "page": page, **options}))
         self.steps = length.steps
         self._next_batch_size: Optional[float] = None
         if checkpoint_every is not None:
@@ -132,9 +136,11 @@ class Optimizer(Optimizers):
         self._schedule, self._ranks, self._probe = Schedule(self._patches), Ranks(), WeightProbe()
         self._schedule.pace = length.pace
         self._feed = Feed(self._ranks)
+        self._pace = Pace(self._feed, model, keep_batch)
         self._loop = LoopState(self.inner, self._schedule, self._feed, self._ranks)
         stepping = SteppedOptions(self._schedule, max_grad_norm, average_moments, also_average,
-                                  self._loop.encode, self._loop.remembers, self._loop.roll_back)
+                                  self._loop.encode, self._loop.remembers, self._loop.roll_back,
+                                  self._pace.parts)
         try:
             if scheduler is not None:
                 self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
@@ -142,6 +148,7 @@ class Optimizer(Optimizers):
             self._membership = Membership(settings, self._model, self._ranks, checkpoint_every)
             self._shared = SharedWeights(self._model, self._ranks, self._membership, self.members)
             self._start(timeout)
+            self._steps_before = self.steps_done
         except BaseException:
             self._close(no_save_because="it has failed to start")
             self._patches.close()
@@ -168,6 +175,11 @@ class Optimizer(Optimizers):
         """The fraction of the run that is done, from 0 to 1."""
         return self.steps_done / self.steps
 
+    @property
+    def is_writer(self) -> bool:
+        """Is true in one process of the run: let that one push to a hub, or send a report."""
+        return self._ranks.index == 0 and self._status.company.is_writer
+
     def metrics(self) -> dict[str, float]:
         """Returns a flat dict for TensorBoard or W&B. It does not wait for other ranks or peers.
 
@@ -187,7 +199,9 @@ class Optimizer(Optimizers):
         Peers with the same data share out each pass over it. They compare three examples to find
         that out: pass shared=False if those are alike although each peer has its own data.
         """
-        return self._feed.sampler(data, shared)
+        sampler = self._feed.sampler(data, shared)
+        sampler.watch_epoch = epoch_watch(self)
+        return sampler
 
     def remember(self, name: str, stateful: Any) -> None:
         """Saves the object's state_dict() in each checkpoint, and loads it now if there is one.
@@ -201,25 +215,26 @@ class Optimizer(Optimizers):
     def batches(self, loader: Iterable[T]) -> Iterator[T]:
         """Yields the loader's batches, epoch after epoch, until the run is over.
 
-        A resumed run goes on where it was. Peers that read the same stream get different batches.
+        A resumed run goes on where it was. Peers with the same data get different batches.
         """
-        # A prepared loader is older than this object, and cannot use sampler().
-        is_prepared = self._prepared and hasattr(loader, "sampler") and not self.finished
-        readers = adopt(loader, self._feed, self._patches) if is_prepared else []
-        reader = readers[0] if readers else self._feed.reader(loader)
-        size = getattr(loader, "batch_size", None)
-        first_step = self._schedule.own_steps
-        batches = repeated(loader if readers else reader, lambda: self._termination.is_requested)
-        drawn = 0
-        while not self.finished:
-            batch = next(batches)
-            reader.use_batch()
-            self._watch.saw(batch)
-            yield batch
-            drawn += 1
-            if size and self._schedule.own_steps - first_step == _ACCUMULATION_SEEN_AFTER:
-                advice.check_batch_size(self.batch_size, size * drawn / _ACCUMULATION_SEEN_AFTER)
-                size = None
+        yield from Loop(self, loader).batches()
+
+    def epochs(self, loader: Iterable[T],
+               count: Optional[int] = None) -> Iterator[tuple[int, Iterator[T]]]:
+        """Yields the index of each epoch of the fleet, and this machine's batches in it.
+
+        A late machine begins with the current epoch. A loader without a length needs `count`.
+        """
+        yield from Loop(self, loader).epochs(count)
+
+    def every(self, steps: int) -> bool:
+        """Whether the latest step() has reached a multiple of `steps`. steps_done may skip it."""
+        return self._steps_before // whole_number("steps", steps) < self.steps_done // steps
+
+    def micro_batches(self, accumulation: int) -> int:
+        """Returns how many of the script's micro-batches to accumulate for the next step."""
+        self._pace.accumulation = whole_number("accumulation", accumulation)
+        return self._pace.micro_batches
 
     def follow(self, scheduler: Any, every: int = 1) -> None:
         """Steps the scheduler, or a list of them, once in `every` optimizer steps of the run.
@@ -240,7 +255,7 @@ class Optimizer(Optimizers):
         Of a list of optimizers, it leaves out those that the loop steps by itself.
         """
         self._shared.close()
-        given = self._model.closure
+        self._steps_before, given = self.steps_done, self._model.closure
         given.step_begins(closure, self._model._mode == "collective" or self.finished)
         if loss is not None:
             self._watch.saw_loss(loss)
@@ -326,6 +341,7 @@ class Optimizer(Optimizers):
         log.show_progress()
         self._process = os.getpid()
         me = weakref.ref(self)  # an optimizer that the script has dropped leaves the run
+        environment.note_joining()
         self._termination = Termination(_calling(me, Optimizer._interrupt),
                                         _calling(me, Optimizer._stop_outside_a_step),
                                         self._ranks.count > 1)
@@ -341,10 +357,10 @@ class Optimizer(Optimizers):
             self._loop.resume(saved, is_own)
         if saved or not self._feed.terms.started_the_run:  # a checkpoint of 0.2.0 gets none
             self._model.warm_up.begin()
-        if self.steps_done > 0 and not (self._feed.terms.started_the_run or self.finished):
-            own = weakref.proxy(self)
-            self._loop.join_late(
-                lambda: own._ranks.run(lambda: own._membership.download_loop(timeout), own._model))
+        own = weakref.proxy(self)
+        self._loop.connect(
+            lambda: own._ranks.run(lambda: own._membership.download_loop(timeout), own._model),
+            self.steps_done > 0 and not (self._feed.terms.started_the_run or self.finished))
         self.seed += self._feed.terms.machine_seed
         if self._prepared:
             self._prepared.redirect(self._step, self._patches)
@@ -368,6 +384,7 @@ class Optimizer(Optimizers):
         refuse_graph_capture(self._model.devices)
         self._shared.close()
         self._schedule.own_steps += 1
+        self._steps_before = self.steps_done
         if self.finished:
             if not self._has_warned_of_end:
                 self._has_warned_of_end = True
@@ -375,11 +392,11 @@ class Optimizer(Optimizers):
             return
         self._watch.end_step(returned_loss)
         if self._schedule.own_steps == 1:
-            self._check_first_step()
-        self._check_still_frozen()
-        own, self._next_batch_size = self._next_batch_size or self.batch_size, None
-        termination = self._termination
-        samples, signals = self._ranks.sum(own, termination.is_requested)
+            advice.check_first_step(self._model, self._schedule, self.param_groups)
+        advice.check_still_frozen(self._frozen, self.close)
+        (share, seconds), termination = self._pace.step_begins(), self._termination
+        own, self._next_batch_size = self._next_batch_size or share * self.batch_size, None
+        samples, signals, seconds = self._ranks.sum(own, termination.is_requested, seconds)
         with termination.holding_ctrl_c():
             self._feed.step_ended(samples)
             self._loop.rates.step_begins()
@@ -388,6 +405,7 @@ class Optimizer(Optimizers):
             compares = not self._feed.splits_a_stream()
             self._together(lambda: self._membership.step(samples, self._watch, compares),
                            max(self._ranks.gather(termination.number)) if signals else 0)
+        self._pace.step_ended(seconds, self._schedule.own_steps > self.steps_done)
 
     def _together(self, work: Callable[[], None], signal: int = 0) -> None:
         """Rank 0 does the work with the help of the others, and then all learn how the run stands.
@@ -410,8 +428,8 @@ class Optimizer(Optimizers):
         finally:
             self._is_busy = False
             self._model.turns.end_iteration()
-        if self._status.bulletins is not None:
-            self._feed.board.bulletins = self._status.bulletins
+        self._feed.board.hear(self._status.company, self._status.bulletins)
+        environment.is_writer = self.is_writer
         self._schedule.advance_to(self.steps_done)
         self._schedule.is_over = self.finished
         if self.finished:
@@ -465,28 +483,10 @@ class Optimizer(Optimizers):
             self._close()
         termination.pass_on(termination.number)
 
-    def _check_still_frozen(self) -> None:
-        thawed = {name: one for name, one in self._frozen.items() if one.requires_grad}
-        if not thawed:
-            return
-        with Patches() as patches:
-            for parameter in thawed.values():
-                patches.callback(parameter.requires_grad_(False).requires_grad_, True)
-            self._close(together=True)
-        raise Error("invalid_argument", f"{min(thawed)} was frozen when the Optimizer was created, "
-                                        "so the peers cannot average it. Make it trainable before "
-                                        "that, and freeze it in the loop. A run with a folder then "
-                                        "resumes at this step.")
-
     def _inner_step_begins(self, member: torch.optim.Optimizer) -> None:
         if not (self._is_busy or self.finished):
             self._shared.close()
             self._model.turns.step_begins(member, self._model._mode)
-
-    def _check_first_step(self) -> None:
-        if isinstance(self._model, RankedModel):
-            self._model.check_gradients_agree()
-        advice.check_schedule(self._schedule, self.param_groups)
 
 
 def _calling(known: "weakref.ref[Optimizer]",

@@ -9,6 +9,7 @@ import unittest
 from unittest import mock
 
 import torch
+from moshpit._data.feed import Feed
 from optimizer_runs import BATCH, TIMEOUT, OptimizerRuns, batch_of, forking, small_model, step
 from resume_test import start
 from torch.utils.data import DataLoader, IterableDataset, Subset
@@ -75,6 +76,25 @@ class OneMachine(OptimizerRuns):
                 lambda _: DataLoader(StatefulStream(), BATCH)]):
             with self.subTest(kind=kind):
                 self.assertEqual(drawn(loader_of, [4, 0, 5, 12, 1, None], run=self.folder()),
+                                 drawn(loader_of, [None]))
+
+    def test_a_position_of_0_4_0_goes_on(self):
+        def as_in_0_4_0(feed, state_of=Feed.state_dict):
+            state = state_of(feed)
+            readers = {name: {**one, "position": one["position"] and one["position"][:6],
+                              "lanes": one["lanes"] and (one["lanes"][0], bytes(512))}
+                       for name, one in state.items() if name.startswith("reader")}
+            return {"random": state["random"], **readers}
+
+        for data, shuffles in ((range(50), False), (range(50), True), (Stream(), False)):
+            def loader_of(_, data=data, shuffles=shuffles):
+                return DataLoader(data, BATCH, shuffles)
+
+            folder = self.folder()
+            with mock.patch.object(Feed, "state_dict", as_in_0_4_0):
+                before = drawn(loader_of, [12], run=folder)
+            with self.subTest(data=data, shuffles=shuffles):
+                self.assertEqual(before + drawn(loader_of, [None], run=folder),
                                  drawn(loader_of, [None]))
 
     def test_a_stream_with_a_state_is_not_read_again(self):

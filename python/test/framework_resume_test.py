@@ -83,6 +83,7 @@ class Transformers(OptimizerRuns):
 
 class Lightning(OptimizerRuns):
     def fit(self, folder, model, data):
+        torch.manual_seed(0)  # a lone machine shuffles as it does without moshpit
         trainer = lightning.Trainer(
             max_steps=30, gradient_clip_val=1, logger=False, enable_progress_bar=False,
             enable_model_summary=False, num_sanity_val_steps=0,

@@ -10,7 +10,7 @@ import unittest
 import moshpit
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-LAYERS = ["_base", "_folder", "_state", "_step", "_data", "_run", "_integrations"]
+LAYERS = ["_base", "_folder", "_state", "_step", "_data", "_run", "_integrations", "_launch"]
 
 
 class Package(unittest.TestCase):

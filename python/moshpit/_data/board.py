@@ -3,30 +3,60 @@
 import os
 import time
 import weakref
-from typing import Callable, Optional
+from typing import Callable, NamedTuple, Optional
 
 from moshpit._data.identity import KEY_SIZE
 from moshpit._moshpit import Peer, _bulletins, _post_bulletin
 
-ENTRY_SIZE = 512  # bytes behind a key
+ENTRY_SIZE = 520  # bytes behind a key
 _MOST_ENTRIES = 7  # in a bulletin
 _FRESH_FOR = 0.002  # seconds
+_GREETING = 1.0  # seconds to wait for the first bulletins of peers that start at the same time
+
+
+class Company(NamedTuple):
+    """The run's machines, as rank 0 saw them after the latest step."""
+
+    peers: int = 1
+    throughput: float = 1.0
+    is_writer: bool = True
+    time: float = 0.0
+    own_id: str = ""
 
 
 class Board:
     """Ranks must all make the same choices, so they hear the news together, after each step."""
 
     def __init__(self, has_ranks: bool) -> None:
-        self.own_id = ""
         self.bulletins: dict[str, bytes] = {}
+        self.company = Company()
+        self.has_had_company = False  # until then, a loader behaves as in plain PyTorch
         self._has_ranks = has_ranks
         self._own: dict[bytes, bytes] = {}
         self._known: Callable[[], Optional[Peer]] = lambda: None
         self._process = os.getpid()
         self._fetched_at = 0.0
 
+    @property
+    def own_id(self) -> str:
+        return self.company.own_id
+
     def connect(self, peer: Peer) -> None:
-        self._known, self.own_id = weakref.ref(peer), peer.id
+        self._known = weakref.ref(peer)
+
+    def hear(self, company: Company, bulletins: Optional[dict[str, bytes]]) -> None:
+        self.company = company
+        self.has_had_company |= company.peers > 1
+        if bulletins is not None:
+            self.bulletins = bulletins
+
+    def wait_for_others(self) -> dict[str, bytes]:
+        deadline = time.monotonic() + _GREETING
+        while self._peer() and len(self.fetch()) < self.company.peers - 1:
+            if time.monotonic() > deadline:
+                break
+            time.sleep(_FRESH_FOR)
+        return self.bulletins
 
     def post(self, key: bytes, entry: bytes) -> None:
         self._own.pop(key, None)

@@ -7,7 +7,7 @@ import os
 import pickle
 import signal
 from collections.abc import Iterator, Mapping
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 import torch
 from torch import Tensor
@@ -32,29 +32,38 @@ def key_of_data_set(data: Any) -> Optional[bytes]:
     """Returns None if its examples cannot be read here, or differ from one reading to the next."""
     if type(data) in (list, tuple, range, Tensor, TensorDataset):
         return _key_of_examples(data) if len(data) else None
-    with contextlib.suppress(OSError, EOFError):
-        return _key_from_child(data)
-    return None
+
+    def key_if_repeatable() -> Optional[bytes]:
+        keys = set()
+        for _ in range(2):
+            seed_on_cpu(0)  # for random augmentations
+            keys.add(_key_of_examples(data))
+        return keys.pop() if len(keys) == 1 else None
+
+    return key_from_child(key_if_repeatable)
 
 
 def length_of(data: Any) -> Optional[int]:
     try:
         return len(data)
-    except (TypeError, NotImplementedError):
+    except (TypeError, NotImplementedError, OverflowError):
         return None
 
 
-def _key_from_child(data: Any) -> Optional[bytes]:
-    """A file that the data set opens on first use must not be inherited by a loader's workers."""
+def key_from_child(find: Callable[[], Optional[bytes]]) -> Optional[bytes]:
+    """A forked process leaves no trace: a sampler keeps its state, and a loader's workers do not
+    inherit a file that the data set opens on first use."""
+    with contextlib.suppress(OSError, EOFError):
+        return _in_child(find)
+    return None
+
+
+def _in_child(find: Callable[[], Optional[bytes]]) -> Optional[bytes]:
     receiver, sender = multiprocessing.Pipe(duplex=False)
     if (child := os.fork()) == 0:
         try:
             torch.set_num_threads(1)
-            keys = set()
-            for _ in range(2):
-                seed_on_cpu(0)  # for random augmentations
-                keys.add(_key_of_examples(data))
-            sender.send(keys.pop() if len(keys) == 1 else None)
+            sender.send(find())
         finally:
             os._exit(0)
     sender.close()

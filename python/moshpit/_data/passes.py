@@ -1,94 +1,109 @@
 """Peers share out each pass over a data set, without a coordinator.
 
-All of them shuffle a pass alike, and cut it into blocks. A peer takes a random block that it knows
-to be free, and posts a bitmap of all taken ones. So two peers take the same block only if both draw
-it before they hear of each other, and a peer that dies wastes only what it had taken last.
+All of them put a pass into the same order (Shuffle), and take blocks from its front (Ledger).
 """
 
 import math
-import random
 from collections import deque
 from collections.abc import Iterator, Sized
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 import numpy as np
 from torch.utils.data import Sampler
 
 from moshpit._data.batches import PeerSampler
-from moshpit._data.board import ENTRY_SIZE, Board
+from moshpit._data.board import Board
+from moshpit._data.ledger import Choice, Layout, Ledger
+from moshpit._data.shuffle import Shuffle
 
-_NUMBER_SIZE = 4  # bytes of an entry; the rest is the bitmap
-_MOST_BLOCKS = 8 * (ENTRY_SIZE - _NUMBER_SIZE)
 _MOST_PREFETCHED = 2**18  # samples
-
-
-class Ledger:
-    """The newest pass, and its blocks that some peer has taken."""
-
-    def __init__(self, size: int, seed: int) -> None:
-        self._size, self.seed = size, seed
-        self._blocks = min(size, _MOST_BLOCKS)
-        self._begin(0)
-
-    def entry(self) -> bytes:
-        return (self._taken << 8 * _NUMBER_SIZE | self._number).to_bytes(ENTRY_SIZE, "little")
-
-    def merge(self, entry: bytes) -> None:
-        taken, number = divmod(int.from_bytes(entry, "little"), 256**_NUMBER_SIZE)
-        if number > self._number:
-            self._begin(number)
-        if number == self._number:
-            self._taken |= taken
-
-    def take(self) -> range:
-        """Returns the positions of a block. They count on from one pass to the next."""
-        for block in self._untried:
-            if not self._taken >> block & 1:
-                self._taken |= 1 << block
-                first = self._number * self._blocks + block
-                return range(first * self._size // self._blocks,
-                             (first + 1) * self._size // self._blocks)
-        self._begin(self._number + 1)
-        return self.take()
-
-    def _begin(self, number: int) -> None:
-        blocks = list(range(self._blocks))
-        random.Random(f"{self.seed} {number}").shuffle(blocks)
-        self._number, self._taken, self._untried = number, 0, iter(blocks)
+# A peer draws among so many batches for each peer. With fewer, two would often draw the same.
+_BATCHES_TO_CHOOSE = 16
 
 
 class SampleOrder:
-    """The endless sequence of one machine's indices. Each rank has an equal copy."""
+    """The endless sequence of one machine's items, which are indices or whole batches of them.
 
-    def __init__(self, size: int, seed: int, ledger: Ledger, board: Board,
+    Each rank has an equal copy.
+    """
+
+    def __init__(self, size: int, shuffle: Shuffle, seed: int, board: Board,
                  key: Optional[bytes]) -> None:
-        self.ledger = ledger
-        self.used: Optional[int] = None  # samples since the last step, if somebody counts them
+        self.size, self.shuffle, self.ledger = size, shuffle, Ledger(size, seed)
+        self.unit = 1  # items in a batch, if that is known
+        self.used: Optional[int] = None  # items since the last step, if somebody counts them
         self.epochs = 0  # begun in this process
         self.resumes_at = 0  # within the next epoch
-        self._size, self._seed, self._board, self._key = size, seed, board, key
+        self.state_of_other: Callable[[], Any] = lambda: None
+        self._board, self._key = board, key
         self._unread: deque[range] = deque()
         self._prefetched: deque[int] = deque(maxlen=_MOST_PREFETCHED)
         self._trained = 0  # of this epoch
-        self._shuffled: tuple[int, Any] = (-1, None)
 
     def resize(self, size: int) -> None:
         """A data set that grows or shrinks is this machine's own from then on."""
-        if size != self._size:
-            self._size, self._key, self.ledger = size, None, Ledger(size, self.ledger.seed)
-            self._unread.clear()
-            self._shuffled, self.resumes_at = (-1, None), 0
+        if size != self.size:
+            number, seed = self.ledger.number + (not self.ledger.is_untouched), self.ledger.seed
+            self.shuffle.seed ^= seed if self._key else 0
+            self.size, self._key, self.ledger = size, None, Ledger(size, seed)
+            self.skip_to(number)
+            self.shuffle.forget()
+            self.resumes_at = 0
 
-    def epoch(self, length: int) -> Iterator[int]:
+    def begin_epoch(self) -> int:
+        """Returns the items that the epoch has had before a resume."""
         self.epochs += 1
         self._prefetched.clear()
         self._trained, self.resumes_at, self.used = self.resumes_at, 0, None
-        for _ in range(length - self._trained):
-            yield self._draw()
+        return self._trained
+
+    def skip_to(self, number: int) -> None:
+        self._unread.clear()
+        self.ledger.begin(number, self._own_layout())
+
+    def has_more(self) -> bool:
+        """Returns whether the pass that was open has items left for this machine."""
+        self._listen()
+        return bool(self._unread) or not self.ledger.is_used_up
+
+    def open_pass(self) -> int:
+        """Returns the number of the pass from which the next items come."""
+        if not self._unread:
+            self._listen()
+            if self.ledger.is_used_up or self.ledger.is_untouched:
+                self.skip_to(self.ledger.number + self.ledger.is_used_up)
+            self._take()
+        return self._unread[0].start // self.size
+
+    def draw(self, count: int, number: int) -> list[Any]:
+        """Returns fewer items at the end of that pass."""
+        positions: list[int] = []
+        while len(positions) < count and self._has_block_of(number):
+            block, missing = self._unread.popleft(), count - len(positions)
+            positions += block[:missing]
+            if len(block) > missing:
+                self._unread.appendleft(block[missing:])
+            elif block.stop % self.size == 0 and self.ledger.layout.unit > 1:
+                break  # the pass's last batch may be short, and must not shift the next ones
+        self._prefetched.extend(positions)
+        return self.items_at(number, [one % self.size for one in positions])
+
+    def items_at(self, number: int, places: list[int]) -> list[Any]:
+        """A sampler whose len() is only an estimate is spread over the places."""
+        if not places:
+            return []
+        is_own = self.shuffle.knows_own(number) or (self.ledger.number == number
+                                                    and self.ledger.layout.has_own_order)
+        items = self.shuffle.items(number, self.size, is_own)
+        length = max(len(items), self.size) if self.unit == 1 else self.size
+        found = [items[at] for place in places
+                 for at in range(place * length // self.size, (place + 1) * length // self.size)
+                 if at < len(items)]
+        return [int(one) for one in found] if isinstance(items, np.ndarray) else found
 
     def step_ended(self, samples: int) -> None:
         count = samples if self.used is None else self.used
-        if self.used is None and len(self._prefetched) >= min(self._size, _MOST_PREFETCHED):
+        if self.used is None and len(self._prefetched) >= min(self.size, _MOST_PREFETCHED):
             count = len(self._prefetched)  # a validation
         self.used = self.used and 0
         for _ in range(min(count, len(self._prefetched))):
@@ -97,31 +112,58 @@ class SampleOrder:
 
     def state_dict(self) -> dict[str, Any]:
         left = [(one, one + 1) for one in self._prefetched]
-        return {"ledger": self.ledger.entry(), "trained": self._trained,
+        return {"ledger": self.ledger.entry(), "trained": self._trained, "own": self.shuffle.own,
                 "left": left + [(one.start, one.stop) for one in self._unread]}
 
-    def load_state_dict(self, state: dict[str, Any]) -> None:
-        self._unread = deque(range(*one) for one in state["left"])
-        self._trained = self.resumes_at = state["trained"] if state["trained"] < self._size else 0
+    def load_state_dict(self, state: dict[str, Any], is_own: bool) -> None:
+        """Of another machine's state, only what all share is of use."""
+        if self._key or is_own:
+            self.ledger.merge(state["ledger"])
+            self.shuffle.own = state.get("own")
+        if is_own:
+            self._unread = deque(range(*one) for one in state["left"])
+            self._trained = state["trained"] if state["trained"] < self.size else 0
+            self.resumes_at = self._trained
 
-    def _draw(self) -> int:
-        block = self._unread.popleft() if self._unread else self._take()
-        if len(block) > 1:
-            self._unread.appendleft(block[1:])
-        self._prefetched.append(block[0])
-        number, place = divmod(block[0], self._size)
-        if self._shuffled[0] != number:  # RandomState gives the same in every version of NumPy
-            shuffler = np.random.RandomState([*divmod(self._seed, 2**32), number])
-            self._shuffled = number, shuffler.permutation(self._size)
-        return int(self._shuffled[1][place])
-
-    def _take(self) -> range:
-        for entry in self._board.entries(self._key).values() if self._key else ():
-            self.ledger.merge(entry)
-        block = self.ledger.take()
+    def announce(self) -> None:
         if self._key:
             self._board.post(self._key, self.ledger.entry())
-        return block
+
+    def _has_block_of(self, number: int) -> bool:
+        if not self._unread:
+            self._listen()
+            if self.ledger.number == number:
+                self._take()
+        return bool(self._unread) and self._unread[0].start // self.size == number
+
+    def _own_layout(self) -> Layout:
+        if self.shuffle.sampler is None:
+            return Layout()
+        return Layout(self.unit, self._board.company.peers == 1)
+
+    def _others(self) -> dict[str, bytes]:
+        return self._board.entries(self._key) if self._key else {}
+
+    def _listen(self) -> None:
+        before = self.ledger.number, self.ledger.layout
+        for entry in self._others().values():
+            self.ledger.merge(entry)
+        number, layout = self.ledger.number, self.ledger.layout
+        if (number, layout) != before and not (layout.has_own_order
+                                               and self.shuffle.knows_own(number)):
+            other = self.state_of_other() if layout.has_own_order else None
+            self.shuffle.own = other and other.get("own")
+
+    def _take(self) -> None:
+        others, peers = self._others(), self._board.company.peers
+        choice = Choice()
+        if others or (peers > 1 and self.shuffle.is_uniform):
+            among = self.size if self.shuffle.is_uniform else (
+                _BATCHES_TO_CHOOSE * max(peers, len(others) + 1) * self.unit)
+            choice = Choice(among, sum(one < self._board.own_id for one in others), len(others) + 1)
+        if block := self.ledger.take(choice._replace(is_seeded=self.shuffle.sampler is None)):
+            self._unread.append(block)
+            self.announce()
 
 
 class SharedSampler(Sampler[int]):
@@ -130,14 +172,20 @@ class SharedSampler(Sampler[int]):
     def __init__(self, data: Sized, order: SampleOrder, seed: int, rank: int, ranks: int) -> None:
         self.order, self.ranks = order, ranks
         self.data, self._seed, self._rank = data, seed, rank
+        # Returns what tells whether the fleet has ended the epoch that begins now.
+        self.watch_epoch: Callable[[int], Callable[[], bool]] = lambda _size: bool
 
     def __len__(self) -> int:
         return math.ceil(len(self.data) / self.ranks)
 
     def __iter__(self) -> Iterator[int]:
-        self.order.resize(len(self.data))
-        indices = self.order.epoch(len(self) * self.ranks)
-        for of_all_ranks in zip(*[indices] * self.ranks):
+        order = self.order
+        order.resize(len(self.data))
+        is_over = self.watch_epoch(order.size)
+        for _ in range((len(self) * self.ranks - order.begin_epoch()) // self.ranks):
+            if is_over():
+                return
+            of_all_ranks = [order.draw(1, order.open_pass())[0] for _ in range(self.ranks)]
             yield of_all_ranks[self._rank]
 
     def set_epoch(self, epoch: int) -> None:

@@ -13,9 +13,11 @@ from moshpit._base.patches import Patches
 from moshpit._data.identity import length_of
 from moshpit._data.reader import Reader
 from moshpit._integrations.length import Alone, start
+from moshpit._integrations.lightning_loops import defer_reading, lift_limits, validate_at_marks
 from moshpit._integrations.lightning_progress import Progress
-from moshpit._integrations.loaders import adopt
+from moshpit._integrations.loaders import adopt, continue_passes, loaders_in
 from moshpit._integrations.loggers import logged_metrics
+from moshpit._state.optimizer_state import is_a
 from moshpit.optimizer import Optimizer
 
 _TERMINATED = 128 + signal.SIGTERM
@@ -29,8 +31,24 @@ class LightningRun:
         self._options = options
         self._loss: Any = 0
         self._has_stepped = False  # in this batch
+        self._was_changed = False
         self._patches = Patches()
         self._readers: list[Reader] = []
+
+    def setup(self, trainer: Any, _module: Any, stage: str) -> None:
+        def adopt_if_training() -> None:
+            if self._readers:
+                self._share_data(trainer)
+
+        if stage == "fit":
+            self._readers = []
+            # The learning rate finder trains without the other callbacks.
+            defer_reading(trainer.fit_loop, self._patches, lambda: self in trainer.callbacks,
+                          adopt_if_training)
+
+    def teardown(self, _trainer: Any, _module: Any, stage: str) -> None:
+        if stage == "fit":
+            self._patches.close()
 
     def on_train_start(self, trainer: Any, module: Any) -> None:
         if not module.automatic_optimization:
@@ -43,70 +61,116 @@ class LightningRun:
                    **self._options}
         if "batch_size" not in options:
             options["batch_size"] = _batch_size_of(trainer) * trainer.accumulate_grad_batches
-        alone = Alone(trainer.estimated_stepping_batches, trainer.world_size,
-                      0 if trainer.max_steps > 0 else trainer.max_epochs,
-                      _epoch_size(trainer, options["batch_size"]))
+        alone = _alone(trainer, options["batch_size"])
         self.optimizer, self._epochs = start(module, trainer.optimizers, options, alone)
-        for config in trainer.lr_scheduler_configs:
-            steps = 1 if config.interval == "step" else _steps_per_epoch(trainer)
-            self.optimizer.follow(config.scheduler, every=steps * config.frequency)
-            if config.interval != "step" and trainer.max_steps > 0:
-                log.warn(f"The scheduler counts epochs of {steps} steps. A machine with other "
-                         "devices or data would use other learning rates: give the scheduler "
-                         '"interval": "step".')
+        for scheduler, steps in _schedulers_of(trainer, alone).items():
+            self.optimizer.follow(scheduler, every=steps)
+        if trainer.max_steps > 0 and any(one.interval != "step"
+                                         for one in trainer.lr_scheduler_configs):
+            log.warn(f"The scheduler counts epochs of {alone.epoch_steps} steps. A machine with "
+                     "other devices or data would use other learning rates: give the scheduler "
+                     '"interval": "step".')
         self._take_over(trainer, self.optimizer)
         if clips_norm:
             self._patches.set(trainer, "gradient_clip_val", None)
         trainer.should_stop = self.optimizer.finished
 
     def _take_over(self, trainer: Any, optimizer: Optimizer) -> None:
-        patches, fit = self._patches, trainer.fit_loop
+        patches, epochs = self._patches, self._epochs
         patches.callback(setattr, trainer, "optimizers", trainer.optimizers)
         trainer.optimizers = [optimizer]
-        # In collective mode, a machine may make several steps for each step of the run.
-        patches.set(fit, "max_epochs", -1)
-        patches.set(fit, "min_epochs", 0)
-        patches.set(fit.epoch_loop, "max_steps", -1)
-        patches.set(fit.epoch_loop, "min_steps", None)
+        self._accumulation = trainer.accumulate_grad_batches
+        patches.set(trainer, "accumulate_grad_batches", self._accumulation)
+        lift_limits(trainer.fit_loop, patches,
+                    lambda: not (optimizer.finished or epochs.is_as_without_run),
+                    lambda: optimizer.finished)
+        validate_at_marks(trainer, patches, self._follows_fleet)
         _use_shared_weights(trainer, optimizer, patches)
-        self._readers = adopt(trainer.train_dataloader, optimizer._feed, patches, keeps_length=True)
-        self._progress = Progress(trainer, optimizer.steps_done, self._readers)
+        self._share_data(trainer)
+        self._progress = Progress(trainer, optimizer.steps_done, epochs.done(), self._readers)
         optimizer._loop.remember("lightning", self._progress)
-        self._progress.restore(int(self._epochs.done()) if self._epochs.are_shared else None)
-        iter(fit._data_fetcher)  # whose first batches are drawn already
+        self._progress.restore()
 
-    def on_train_batch_start(self, _trainer: Any, _module: Any, batch: Any, _index: int) -> None:
+    def _share_data(self, trainer: Any) -> None:
         assert self.optimizer is not None
+        feed, size = self.optimizer._feed, trainer.num_training_batches
+        loaders = loaders_in(trainer.train_dataloader)
+        self._readers = [adopt(loader, feed, self._patches, size) for loader in loaders]
+        for loader in loaders if math.isfinite(size) else ():
+            continue_passes(loader, feed, self._patches, is_endless=length_of(loader) is not None)
+        self._epochs.count_by(self._readers)
+        iter(trainer.fit_loop._data_fetcher)
+
+    def _follows_fleet(self) -> bool:
+        return self._epochs.has_had_company and math.isfinite(self._epochs.alone.epoch_steps)
+
+    def on_train_batch_start(self, trainer: Any, _module: Any, batch: Any, _index: int) -> None:
+        assert self.optimizer is not None
+        if trainer.fit_loop._skip_backward:  # the epoch that weight averaging adds after the run
+            trainer.optimizers = self.optimizer.members
+        elif self._epochs.is_as_without_run and self._has_other_accumulation(trainer):
+            self.optimizer._schedule.keep_only({})
+        else:
+            self.optimizer._schedule.keep_only(_schedulers_of(trainer, self._epochs.alone))
         self._progress.batch_begins()
         for reader in self._readers:
             reader.use_batch()
         self.optimizer._watch.saw(batch)
 
+    def _has_other_accumulation(self, trainer: Any) -> bool:
+        """After a callback has changed it, a step of the trainer is no longer one of the run."""
+        if trainer.accumulate_grad_batches != self._epochs.alone.accumulation:
+            self._was_changed = True
+        return self._was_changed
+
     def on_before_backward(self, _trainer: Any, _module: Any, loss: Tensor) -> None:
         self._loss = self._loss + loss.detach()
 
-    def on_before_optimizer_step(self, _trainer: Any, _module: Any, _optimizer: Any) -> None:
+    def on_before_optimizer_step(self, trainer: Any, _module: Any, _optimizer: Any) -> None:
         assert self.optimizer is not None
-        self.optimizer._watch.saw_loss(self._loss)
+        optimizer, alone = self.optimizer, self._epochs.alone
+        optimizer._watch.saw_loss(self._loss)
         self._loss = 0
         self._has_stepped = True
         self._progress.step_begins()
+        now = alone._replace(accumulation=trainer.accumulate_grad_batches)
+        if alone.epochs and self._epochs.is_as_without_run and now != alone:  # by a callback
+            optimizer._next_batch_size = optimizer.batch_size * alone.epoch_steps / now.epoch_steps
 
     def on_train_batch_end(self, trainer: Any, *_: Any) -> None:
         assert self.optimizer is not None
         if self._has_stepped:
             self._has_stepped = False
             self._step_ended(trainer, self.optimizer)
-        if self.optimizer.finished and not self._is_preempted(trainer):
+        if self.optimizer.finished and not (self._is_preempted(trainer)
+                                            or self._reaches_own_end(trainer)):
             trainer.should_stop = True  # which starts a validation
 
     def _step_ended(self, trainer: Any, optimizer: Optimizer) -> None:
-        self._epochs.step_ended()
-        if self._epochs.are_shared:
-            self._progress.follow(self._epochs.done(), self._epochs.unfinished_last())
+        epochs = self._epochs
+        epochs.step_ended()
+        if epochs.are_shared and not optimizer.finished:
+            if trainer.accumulate_grad_batches != self._accumulation:  # by a callback
+                optimizer._pace.accumulation = trainer.accumulate_grad_batches
+            trainer.accumulate_grad_batches = self._accumulation = optimizer._pace.micro_batches
+        if self._follows_fleet():
+            self._progress.follow(epochs.done())
         if trainer.log_every_n_steps and trainer.global_step % trainer.log_every_n_steps == 0:
             for logger in trainer.loggers:
                 logger.log_metrics(logged_metrics(optimizer), step=trainer.global_step - 1)
+        if self._reaches_own_end(trainer):
+            optimizer.end_run()
+            self._progress.reach_step(trainer.max_steps)
+
+    def _reaches_own_end(self, trainer: Any) -> bool:
+        """Returns whether the run is as long as the Trainer's limits, which now stop that."""
+        epochs, alone = self._epochs, self._epochs.alone
+        if not epochs.is_as_without_run:
+            return bool(0 < alone.steps <= epochs.steps_done() < alone.steps + 1
+                        and self.optimizer and self.optimizer.finished and self._follows_fleet())
+        is_last_batch = trainer.fit_loop.epoch_loop._num_ready_batches_reached()
+        return bool(trainer.current_epoch + is_last_batch >= alone.epochs if alone.epochs
+                    else trainer.global_step >= alone.steps)
 
     def on_train_end(self, trainer: Any, _module: Any) -> None:
         assert self.optimizer is not None
@@ -142,7 +206,7 @@ def attach_to(trainer: Any, package: str, options: dict[str, Any]) -> LightningR
 def _use_shared_weights(trainer: Any, optimizer: Optimizer, patches: Patches) -> None:
     """Around all hooks of a validation, because a callback may swap in an EMA for it."""
     loop = trainer.fit_loop.epoch_loop.val_loop
-    validate, save = loop.run, trainer.save_checkpoint
+    validate = loop.run
     only_repeats: dict[int, bool] = {}  # since each EarlyStopping's latest check
 
     def validate_shared() -> Any:
@@ -162,14 +226,21 @@ def _use_shared_weights(trainer: Any, optimizer: Optimizer, patches: Patches) ->
 
         patches.set(stopper, "_run_early_stopping_check", check_new_weights)
 
-    def save_shared(*arguments: Any, **options: Any) -> None:
-        with optimizer.shared_weights():
-            save(*arguments, **options)
+    def share_in(owner: Any, name: str) -> None:
+        method = getattr(owner, name)
+
+        def with_shared(*arguments: Any, **options: Any) -> None:
+            with optimizer.shared_weights():
+                method(*arguments, **options)
+
+        patches.set(owner, name, with_shared)
 
     for one in trainer.early_stopping_callbacks:
         excuse_repeats(one)
     patches.set(loop, "run", validate_shared)
-    patches.set(trainer, "save_checkpoint", save_shared)
+    share_in(trainer, "save_checkpoint")
+    for one in _weight_averagers(trainer):
+        share_in(one, "on_train_epoch_start")
 
 
 def _batch_size_of(trainer: Any) -> int:
@@ -195,8 +266,26 @@ def _epoch_size(trainer: Any, batch_size: float) -> int:
     return 0 if math.isinf(batches) else round(batches * per_batch)
 
 
-def _steps_per_epoch(trainer: Any) -> int:
-    if math.isinf(trainer.num_training_batches):
+def _alone(trainer: Any, batch_size: float) -> Alone:
+    """Stochastic weight averaging adds an epoch without steps, for batch norm."""
+    epochs = min([trainer.max_epochs, *(one._max_epochs for one in _weight_averagers(trainer))])
+    with Patches() as patches:
+        patches.set(trainer.fit_loop, "max_epochs", epochs)
+        steps = trainer.estimated_stepping_batches
+    return Alone(steps, trainer.world_size, trainer.accumulate_grad_batches,
+                 trainer.num_training_batches, 0 if trainer.max_steps > 0 else max(0, epochs),
+                 _epoch_size(trainer, batch_size))
+
+
+def _weight_averagers(trainer: Any) -> list[Any]:
+    return [one for one in trainer.callbacks if is_a(one, "StochasticWeightAveraging")]
+
+
+def _schedulers_of(trainer: Any, alone: Alone) -> dict[Any, int]:
+    """Returns the optimizer steps for one step of each."""
+    configs = trainer.lr_scheduler_configs
+    if math.isinf(alone.epoch_steps) and any(one.interval != "step" for one in configs):
         raise Error("invalid_argument", "The DataLoader has no length, so peers cannot agree on "
                                         "epochs: give the scheduler \"interval\": \"step\".")
-    return int(math.ceil(trainer.num_training_batches / trainer.accumulate_grad_batches))
+    return {one.scheduler: one.frequency * (1 if one.interval == "step" else int(alone.epoch_steps))
+            for one in configs}

@@ -2,19 +2,21 @@
 
 import math
 import os
-from typing import Any, Optional
+from typing import Any
 
 from moshpit._data.reader import Reader
 
 
 class Progress:
-    def __init__(self, trainer: Any, steps_done: int, readers: list[Reader]) -> None:
+    def __init__(self, trainer: Any, steps_done: int, epochs: float, readers: list[Reader]) -> None:
         self._trainer = trainer
         self._step = max(trainer.global_step, steps_done)  # including the one in progress
+        size, per_step = trainer.num_training_batches, trainer.accumulate_grad_batches
         at = readers[0].resumes_at if readers else None
         self._epoch, self._skipped = (at.epoch, at.batches) if at else (0, 0)
-        if self._skipped >= trainer.num_training_batches:
-            self._epoch, self._skipped = self._epoch + 1, 0
+        if math.isfinite(size):
+            self._epoch = int(epochs)
+            self._skipped = int(epochs % 1 * math.ceil(size / per_step)) * per_step
 
     def state_dict(self) -> dict[str, Any]:
         return {"global_step": self._step,
@@ -29,14 +31,16 @@ class Progress:
             if state and os.access(state.get("best_model_path") or ".", os.R_OK):
                 one.load_state_dict(state)
 
-    def restore(self, shared_epoch: Optional[int]) -> None:
+    def restore(self) -> None:
         fit = self._trainer.fit_loop
-        if shared_epoch is not None:
-            self._epoch, self._skipped = shared_epoch, 0
-        optimizing = fit.epoch_loop.automatic_optimization.optim_progress.optimizer
-        _advance(optimizing.step, self._step - self._trainer.global_step)
+        self.reach_step(self._step)
         _advance(fit.epoch_progress, max(0, self._epoch - self._trainer.current_epoch))
         fit.epoch_loop._batches_that_stepped = self._step
+
+    def reach_step(self, step: int) -> None:
+        loop = self._trainer.fit_loop.epoch_loop
+        _advance(loop.automatic_optimization.optim_progress.optimizer.step,
+                 max(0, step - self._trainer.global_step))
 
     def batch_begins(self) -> None:
         """The first epoch is a part of one, and its validation is due at its end all the same."""
@@ -45,26 +49,20 @@ class Progress:
             _advance(fit.epoch_loop.batch_progress, skipped)
             fit._data_fetcher.fetched += skipped
 
-    def follow(self, epochs: float, last_epoch: Optional[int]) -> None:
-        """Counts the other machines' batches as done, so epochs and validations follow them.
+    def follow(self, epochs: float) -> None:
+        """Moves the count of batches to where the run is, so that the epoch ends with the fleet's.
 
-        That count is an estimate. `last_epoch` is kept from ending, or another one would begin.
+        It goes back if this machine is ahead. An epoch that the fleet has left gets one step.
         """
         trainer, fit = self._trainer, self._trainer.fit_loop
         size, per_step = trainer.num_training_batches, trainer.accumulate_grad_batches
-        _advance(fit.epoch_progress, max(0, int(epochs) - 1 - trainer.current_epoch))
-        steps = round((epochs - trainer.current_epoch) * math.ceil(size / per_step))
-        own = fit.epoch_loop.batch_idx + 1
-        due = min(steps * per_step, size)
-        if isinstance(every := trainer.val_check_batch, int) and every % per_step == 0:
-            due = min(due, math.ceil(own / every) * every)
-        due = max(due, own)
-        if due == size and trainer.current_epoch == last_epoch:
-            due = (size - 1) // per_step * per_step
-        if due != own:
-            _advance(fit.epoch_loop.batch_progress, due - own)
-            fit._data_fetcher.fetched += due - own
-            fit.epoch_loop.batch_progress.is_last_batch = fit._data_fetcher.done = due == size
+        share = epochs - trainer.current_epoch
+        steps = max(0, min(round(share * size / per_step), size // per_step - 1))
+        due = size if share >= 1 else steps * per_step
+        ahead = due - (fit.epoch_loop.batch_idx + 1)
+        _advance(fit.epoch_loop.batch_progress, ahead)
+        fit._data_fetcher.fetched += ahead
+        fit.epoch_loop.batch_progress.is_last_batch = fit._data_fetcher.done = due == size
 
     def step_begins(self) -> None:
         self._step = self._trainer.global_step + 1

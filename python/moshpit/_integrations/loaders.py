@@ -1,50 +1,37 @@
-"""Makes a DataLoader that a framework has built behave like one with sampler() in batches()."""
+"""Makes a DataLoader that a framework iterates yield this machine's part of each pass."""
 
+import functools
+import math
 from collections.abc import Mapping
 from typing import Any
 
-import torch
-from torch.utils.data import DataLoader, DistributedSampler, RandomSampler, Sampler
+from torch.utils.data import DataLoader
 
 from moshpit._base.patches import Patches
+from moshpit._data.continued import Continued
 from moshpit._data.feed import Feed
-from moshpit._data.identity import length_of
-from moshpit._data.reader import Reader, sampler_owner
+from moshpit._data.reader import Reader
 
 
-def adopt(loader: Any, feed: Feed, patches: Patches, keeps_length: bool = False) -> list[Reader]:
-    """Call use_batch() of each result whenever the loop gets a batch."""
-    if isinstance(loader, (Mapping, tuple, list)):
-        parts = loader.values() if isinstance(loader, Mapping) else loader
-        return [reader for part in parts for reader in adopt(part, feed, patches, keeps_length)]
-    if not isinstance(loader, DataLoader):
-        return []
+def adopt(loader: Any, feed: Feed, patches: Patches, limit: float = math.inf) -> Reader:
+    """Call use_batch() of the result whenever the loop gets a batch."""
     # Accelerate's wrapper fetches one batch ahead, or on rank 0 those of all ranks.
     if getattr(getattr(loader, "state", None), "num_processes", 1) == 1:
         loader = getattr(loader, "base_dataloader", loader)
-    _shuffle_by_run(sampler_owner(loader), loader.dataset, feed, patches)
-    reader = feed.reader(loader, splits=not (keeps_length and length_of(loader.dataset)))
+    reader = feed.reader(loader, limit)
     patches.override(loader, __iter__=lambda _: iter(reader))
-    return [reader]
+    return reader
 
 
-def _shuffle_by_run(owner: Any, data: Any, feed: Feed, patches: Patches) -> None:
-    sampler = getattr(owner, "sampler", None)
-    is_plain = type(sampler).__name__ in ("RandomSampler", "SeedableRandomSampler")
-    if type(sampler) is DistributedSampler and sampler.shuffle and not sampler.drop_last:
-        patches.set(owner, "sampler", feed.sampler(data))
-    elif (is_plain and isinstance(sampler, RandomSampler) and not sampler.replacement
-          and len(sampler) == len(data)):
-        patches.set(owner, "sampler", feed.sampler(data, by_rank=False))
-    else:
-        for part in (owner, sampler):
-            _reseed(part, feed.terms.machine_seed, patches)
+def continue_passes(loader: Any, feed: Feed, patches: Patches, is_endless: bool) -> None:
+    """For a framework that leaves the loader when the fleet ends an epoch."""
+    continued = Continued(functools.partial(type(loader).__iter__, loader), feed.board)
+    patches.callback(continued.close)
+    patches.override(loader, __iter__=lambda _: continued.batches(is_endless))
 
 
-def _reseed(sampler: Any, seed: int, patches: Patches) -> None:
-    """A sampler with rules of its own keeps them, but not the seed that all machines have."""
-    own = vars(sampler) if isinstance(sampler, Sampler) else {}
-    for name in own.keys() & {"initial_seed", "seed"}:
-        patches.set(sampler, name, seed)
-    if "generator" in own:
-        patches.set(sampler, "generator", torch.Generator().manual_seed(seed))
+def loaders_in(loaders: Any) -> list[Any]:
+    if isinstance(loaders, (Mapping, tuple, list)):
+        parts = loaders.values() if isinstance(loaders, Mapping) else loaders
+        return [loader for part in parts for loader in loaders_in(part)]
+    return [loaders] if isinstance(loaders, DataLoader) else []

@@ -19,12 +19,13 @@ from transformers import (
 
 from moshpit._base import log
 from moshpit._base.patches import Patches
+from moshpit._data.identity import length_of
 from moshpit._data.reader import Reader
 from moshpit._integrations import output_dir
 from moshpit._integrations.length import Alone, start
-from moshpit._integrations.loaders import adopt
+from moshpit._integrations.loaders import adopt, continue_passes, loaders_in
 from moshpit._integrations.loggers import logged_metrics
-from moshpit._integrations.transformers_epochs import Endless, SharedEpochs
+from moshpit._integrations.transformers_epochs import SharedEpochs, make_endless
 from moshpit._run.best_model import BestModel
 from moshpit.optimizer import Optimizer
 
@@ -36,7 +37,9 @@ _OF_THE_BEST = ("best_metric", "best_global_step", "best_model_checkpoint")
 class TransformersRun(TrainerCallback):
     """The Trainer's global_step begins where the run is, and then counts this machine's steps."""
 
-    def __init__(self, trainer: Any, options: dict[str, Any]) -> None:
+    def __init__(self, trainer: Any, options: dict[str, Any],
+                 train: Optional[Callable[[], Any]] = None) -> None:
+        """With `train`, the caller is inside the trainer's train(), and calls that of this."""
         self.optimizer: Optional[Optimizer] = None  # once training has begun
         self._trainer, self._options = trainer, options
         self._patches = Patches()
@@ -44,26 +47,21 @@ class TransformersRun(TrainerCallback):
         self._loss: Any = 0
         self._saved_metric: Optional[float] = None  # best_metric may be of an unsaved model
         self._global_step = 0  # including the step in progress
-        self._planned_epochs = self._epoch_size = 0
+        self._until_begin = Patches()
+        self._accelerate_scales = False
+        self._shared_epochs: Optional[SharedEpochs] = None
         self._output_dir: str = trainer.args.output_dir  # as the script has named it
-        self._train: Any = trainer.train
+        self._train: Any = train or trainer.train
         if earlier := trainer.pop_callback(TransformersRun):
             self._train = earlier._train
         # It moves the end of training, so it comes before the callback that looks at that.
         trainer.callback_handler.callbacks.insert(0, self)
-        # No callback hears of an exception.
-        trainer.train = functools.wraps(self._train)(functools.partial(self._train_with_patches))
+        if train is None:  # no callback hears of an exception
+            trainer.train = functools.wraps(self._train)(functools.partial(self.train))
 
-    def _train_with_patches(self, *arguments: Any, **options: Any) -> Any:
+    def train(self, *arguments: Any, **options: Any) -> Any:
         trainer = self._trainer
-        initial_values, training_step = trainer.set_initial_training_values, trainer.training_step
-        evaluate = trainer._maybe_log_save_evaluate
-
-        def with_endless_epochs(*arguments: Any, **options: Any) -> tuple[Any, ...]:
-            """In collective mode, a machine may make several steps for each step of the run."""
-            self._planned_epochs, *others = initial_values(*arguments, **options)
-            self._epoch_size = others[1]
-            return (Endless(self._planned_epochs), *others)
+        training_step, evaluate = trainer.training_step, trainer._maybe_log_save_evaluate
 
         def with_noted_loss(*arguments: Any, **options: Any) -> Tensor:
             """The model's own output may be divided by the number of micro-batches."""
@@ -73,16 +71,21 @@ class TransformersRun(TrainerCallback):
             self._loss = self._loss + loss
             return loss
 
-        def with_early_stopping(*arguments: Any, **options: Any) -> None:
+        def with_early_stopping(loss: Any, norm: Any, *arguments: Any, **options: Any) -> None:
             """The run must end before the Trainer loads its best model."""
+            clipper = self.optimizer._model.clipper if self.optimizer else None
             with self._with_shared_weights():
-                evaluate(*arguments, **options)
+                evaluate(loss, clipper.norms[-1] if clipper and clipper.norms else norm,
+                         *arguments, **options)
             if self.optimizer is not None and self._stops_early():
                 self.optimizer.end_run()
 
         with self._patches:
             self._patches.set(trainer, "_maybe_log_save_evaluate", with_early_stopping)
-            self._patches.set(trainer, "set_initial_training_values", with_endless_epochs)
+            if any(map(self._options.get, ("share_epochs", "keep_batch", "_shares_length"))):
+                # After resume_from_checkpoint it would read a loader of its own for one epoch.
+                self._patches.set(trainer.args, "ignore_data_skip", True)
+            make_endless(trainer.args, self._patches.enter_context(self._until_begin))
             self._patches.set(trainer, "training_step", with_noted_loss)
             return self._train(*arguments, **options)
 
@@ -100,27 +103,52 @@ class TransformersRun(TrainerCallback):
 
     def on_train_begin(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
                        **parts: Any) -> None:
+        self._until_begin.close()
+        state.num_train_epochs = getattr(state.num_train_epochs, "planned", state.num_train_epochs)
         options = {"max_grad_norm": args.max_grad_norm or None,
                    "batch_size": args.train_batch_size * args.gradient_accumulation_steps,
                    "scheduler": parts["lr_scheduler"], **self._options}
-        alone = Alone(state.max_steps, args.world_size,
-                      0 if args.max_steps > 0 else args.num_train_epochs, self._epoch_size)
+        loader = parts["train_dataloader"]
+        alone = Alone(int(state.max_steps), args.world_size, args.gradient_accumulation_steps,
+                      length_of(loader) or math.inf,
+                      0 if args.max_steps > 0 else args.num_train_epochs,
+                      self._trainer.num_examples(loader) if length_of(loader) else 0)
         optimizer, self._epochs = start(parts["model"], parts["optimizer"], options, alone)
         self.optimizer = self._patches.enter_context(optimizer)
-        state.num_train_epochs = self._planned_epochs
-        if self._epochs.are_shared:
-            SharedEpochs(self._trainer.callback_handler, self._epochs, self._patches)
-            state.epoch = self._epochs.done()
+        self._share_data(loader, optimizer, state)
         self._claim_output_dir(args)
         if args.load_best_model_at_end and optimizer._ranks.index == 0:
             self._best = BestModel(optimizer._feed.board, optimizer._membership._relay)
         self._patches.set(args, "max_grad_norm", 0.0)
-        self._readers = adopt(parts["train_dataloader"], self.optimizer._feed, self._patches)
+        if optimizer._model.clipper:  # which has the norm for the log
+            self._patches.set(self._trainer, "_get_grad_norm",
+                              lambda *_, **__: self._trainer.accelerator.unscale_gradients())
         self._global_step = max(state.global_step, self.optimizer.steps_done)
         self.optimizer._loop.remember("transformers", self)
         state.global_step = self._trainer._globalstep_last_logged = self._global_step
         self._trainer._initial_global_step = self._global_step
         state.max_steps = max(1, state.global_step + self._steps_left())
+
+    def _share_data(self, loader: Any, optimizer: Optimizer, state: TrainerState) -> None:
+        self._readers = [adopt(one, optimizer._feed, self._patches) for one in loaders_in(loader)]
+        self._epochs.count_by(self._readers)
+        if not self._epochs.are_shared:
+            return
+        for one in loaders_in(loader):
+            continue_passes(one, optimizer._feed, self._patches, is_endless=False)
+        handler = self._trainer.callback_handler
+        self._shared_epochs = SharedEpochs(handler, self._epochs, self._patches)
+        args = self._trainer.args
+        self._patches.callback(self._accumulate, args, args.gradient_accumulation_steps)
+        if optimizer.steps_done:
+            state.epoch = round(self._epochs.done(), 5)
+
+    def _accumulate(self, args: TrainingArguments, micro_batches: int) -> None:
+        """Older versions let Accelerate scale the loss."""
+        accelerator, before = self._trainer.accelerator, args.gradient_accumulation_steps
+        if accelerator.gradient_accumulation_steps == before > 1 or self._accelerate_scales:
+            self._accelerate_scales, accelerator.gradient_accumulation_steps = True, micro_batches
+        args.gradient_accumulation_steps = micro_batches
 
     def state_dict(self) -> dict[str, Any]:
         state = self._trainer.state
@@ -147,8 +175,15 @@ class TransformersRun(TrainerCallback):
 
     def on_step_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
                     **_: Any) -> None:
+        assert self.optimizer is not None
+        if self._epochs.is_as_without_run and state.global_step >= self._epochs.alone.steps:
+            self.optimizer.end_run()
         state.max_steps = state.global_step + self._steps_left()
         self._epochs.step_ended()
+        micro_batches = self.optimizer._pace.micro_batches
+        if self._shared_epochs and micro_batches != args.gradient_accumulation_steps:
+            self._accumulate(args, micro_batches)
+            self._shared_epochs.interrupt(control)
 
     def on_log(self, args: TrainingArguments, state: TrainerState, control: TrainerControl,
                logs: Optional[dict[str, float]] = None, **_: Any) -> None:

@@ -14,8 +14,9 @@ _MOST_SAMPLES = 2**53
 class Length(NamedTuple):
     steps: int  # with samples: those that this machine would need alone
     samples: int = 0
-    batch: float = 1  # of all ranks
+    batch: float = 1  # of a step of the run, with all ranks
     pace: float = 1  # steps of this machine alone that one of the run stands for
+    given_samples: int = 0  # 0 if the script has given steps
 
     @property
     def planned_steps(self) -> int:
@@ -40,20 +41,24 @@ class Length(NamedTuple):
         return f"samples={self.samples}" if self.samples else f"steps={self.steps}"
 
 
-def length_from(steps: object, samples: object, batch: float, options: dict[str, Any]) -> Length:
+def length_from(steps: object, samples: object, batch: float, keeps_batch: bool,
+                options: dict[str, Any]) -> Length:
     if (steps is None) == (samples is None):
         raise Error("invalid_argument", "Pass either `samples`, for all machines together, or "
                                         "`steps`, for each of them.")
-    if samples is None:
-        return Length(whole_number("steps", steps))
-    total = whole_number("samples", samples)
+    is_collective = options.get("mode") == "collective"
+    in_run = max(options.get("target_batch", 0), batch) if is_collective else batch
+    if samples is None and not keeps_batch:
+        return Length(whole_number("steps", steps), batch=in_run)
+    given = 0 if samples is None else whole_number("samples", samples)
+    total = given or max(1, round(whole_number("steps", steps) * batch))
     if total > _MOST_SAMPLES:
-        raise Error("invalid_argument", f"`samples` must be at most 2**53, not {samples!r}.")
+        raise Error("invalid_argument", f"`samples` must be at most 2**53, not {total}.")
     alone = max(1, math.ceil(total / batch - _ROUNDING))
-    if options.get("mode") != "collective":
-        return Length(alone, total, batch)
-    together = max(1, math.ceil(total / max(options.get("target_batch", 0), batch) - _ROUNDING))
-    return Length(together, pace=alone / together)
+    if not is_collective:
+        return Length(alone, total, batch, given_samples=given)
+    together = max(1, math.ceil(total / in_run - _ROUNDING))
+    return Length(together, batch=in_run, pace=alone / together, given_samples=given)
 
 
 def steps_per_period(plan: RunPlan) -> int:

@@ -34,11 +34,13 @@ class LoopState:
         _is_storable(name, stateful.state_dict())
         self._objects[name] = stateful
 
-    def join_late(self, download: Callable[[], Optional[bytes]]) -> None:
+    def connect(self, download: Callable[[], Optional[bytes]], is_late: bool) -> None:
         """Several ranks download at once, because a script may call remember() on one alone."""
-        self._download = functools.cache(download)
-        if self._ranks.count > 1:
-            self._download()
+        self._feed.feeds_of_other = functools.partial(_feeds_from, download)
+        if is_late:
+            self._download = functools.cache(download)
+            if self._ranks.count > 1:
+                self._download()
 
     def fetch(self, name: str) -> None:
         """Takes an object that no checkpoint had from another peer. One download serves all."""
@@ -87,6 +89,11 @@ class LoopState:
         self._feed.resume(state["feeds"], is_own)
         if state["rates"] and not self._schedule:
             self.rates.resume(state["rates"])
+
+
+def _feeds_from(download: Callable[[], Optional[bytes]]) -> Any:
+    data = download()
+    return extra_state.decode(data)["feeds"] if data else []
 
 
 def _is_storable(name: str, state: object) -> bool:

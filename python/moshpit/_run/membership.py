@@ -16,6 +16,7 @@ from moshpit._base import log
 from moshpit._base.log import logger
 from moshpit._base.waiting import interruptibly
 from moshpit._data.batches import BatchWatch
+from moshpit._data.board import Company
 from moshpit._data.feed import FeedTerms
 from moshpit._folder.own_folder import OwnFolder
 from moshpit._moshpit import (
@@ -80,6 +81,7 @@ class Membership:
         self._monitor: Optional[Monitor] = None
         self._steps_of_whole_periods = self._length.steps
         self._loss: Optional[float] = None
+        self._is_writer = True
         self._digest = 0  # until another peer turns out to have it too
         self._began = time.monotonic()
         self._waited = 0.0
@@ -147,6 +149,19 @@ class Membership:
         return FeedTerms(seed, torch.initial_seed() if is_first else seed, plan.seed, is_first,
                          samples, fleet)
 
+    def company(self) -> Company:
+        """Before the first step, the DHT may not show all peers yet."""
+        assert self._monitor is not None
+        peers = self._monitor.peers()
+        if not self.trainer.local_steps():
+            has_begun = self.trainer.progress() > 0
+            peers = max(peers, 1 if self.peer.started_the_run else 2,
+                        0 if has_begun else self.peer.plan.min_peers)
+        if not self.is_complete:
+            self._is_writer = self._monitor.has_lowest_id()
+        return Company(peers, self.trainer._throughput()[0], self._is_writer, time.monotonic(),
+                       self.peer.id)
+
     def steps_done(self) -> int:
         """Returns the run's position in optimizer steps. The last period may be a short one."""
         if self.is_complete:
@@ -211,6 +226,7 @@ class Membership:
         while not self.trainer.finished():
             self._note(self.trainer.end_period())
         self._monitor.look_up_members()
+        self._is_writer = self._monitor.has_lowest_id()  # nobody has left for the run's end yet
         self._warn_of_same_batches()
         origin = self._finish()
         self._monitor.stop()
@@ -378,5 +394,5 @@ class Membership:
         if twin := self._monitor.peer_with_digest(self._digest):
             self._digest = 0
             log.warn(f"Peer {twin[:8]} began with the same batches as this one, so the two repeat "
-                     "each other's work. Use DataLoader(sampler=optimizer.sampler(data)), or seed "
-                     "the data with optimizer.seed. A stream can be shuffled with that seed.")
+                     "each other's work. Loop over optimizer.batches(loader), use "
+                     "optimizer.sampler(data), or seed the data with optimizer.seed.")

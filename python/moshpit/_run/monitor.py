@@ -53,6 +53,10 @@ class Monitor:
     def peers(self) -> int:
         return len(self._others) + 1
 
+    def has_lowest_id(self) -> bool:
+        with self._lock:
+            return all(self._id < other for other in self._others)
+
     def losses(self) -> list[float]:
         """Returns the latest loss of each other peer that reports one."""
         with self._lock:

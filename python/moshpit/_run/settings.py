@@ -1,11 +1,11 @@
 """RunSettings: checks the arguments of an Optimizer, and turns them into a plan and a peer."""
 
 import os
-import re
 from typing import Any, Optional, Union
 
 from moshpit import Error
 from moshpit._base import log
+from moshpit._base.environment import ADDRESS, INVITE
 from moshpit._moshpit import (
     PeerOptions,
     RunPlan,
@@ -18,9 +18,6 @@ from moshpit._run.length import Length, length_in_words
 
 RunArgument = Union[str, "os.PathLike[str]", None]
 
-_INVITE = re.compile(r"moshpit\d+:", re.IGNORECASE)
-_ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
-
 # A script that sets any other field of the plan has chosen how to average, and gets no auto mode.
 _FIELDS_OF_ANY_MODE = {"min_peers", "members_to_begin", "model", "settings", "seed", "frozen",
                        "grid", "largest_group", "outlier_factor", "weight_limit"}
@@ -29,8 +26,9 @@ _AVERAGING = ("rounds", "period", "period_time", "fragments", "merge", "codec", 
 
 
 class RunSettings:
-    def __init__(self, run: RunArgument, length: Length, keywords: dict[str, Any],
-                 checkpoints: RunArgument = None, page: Union[int, str, None] = None) -> None:
+    def __init__(self, length: Length, keywords: dict[str, Any]) -> None:
+        keywords = dict(keywords)
+        run, checkpoints, page = (keywords.pop(one, None) for one in ("run", "checkpoints", "page"))
         if isinstance(page, bool) or not isinstance(page, (int, str, type(None))):
             raise Error("invalid_argument", f"`page` must be a port or 'HOST:PORT', not {page!r}.")
         self.page = None if page == "" else page
@@ -114,9 +112,9 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
     if run is None or run == "":
         return _find_invite(), None
     text = os.fspath(run)
-    if _INVITE.search(text):  # also a damaged one: a password must not become a folder's name
+    if INVITE.search(text):  # also a damaged one: a password must not become a folder's name
         return _invite_in(os.fsencode(text)), None
-    if _ADDRESS.match(text):
+    if ADDRESS.match(text):
         raise Error("invalid_argument", f"run='{text}' is neither an invite nor a folder: pass the "
                                         "invite that the first machine printed (moshpit1:...), or "
                                         "a folder that all machines have mounted.")

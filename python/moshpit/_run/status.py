@@ -3,6 +3,7 @@
 from typing import Callable, NamedTuple, Optional
 
 from moshpit import Error
+from moshpit._data.board import Company
 from moshpit._run.membership import Membership
 from moshpit._run.termination import Termination
 
@@ -13,6 +14,7 @@ class Status(NamedTuple):
     signal: int = 0  # that stops this machine
     metrics: Optional[dict[str, float]] = None
     bulletins: Optional[dict[str, bytes]] = None
+    company: Company = Company()
 
 
 def status_after(work: Callable[[], None], membership: Membership, termination: Termination,
@@ -31,4 +33,5 @@ def status_after(work: Callable[[], None], membership: Membership, termination: 
         return Status(signal=signal)
     # In auto mode the run can end in the background. One more step() makes the final averages.
     most = steps if membership.is_complete or signal else steps - 1
-    return Status(min(membership.steps_done(), most), membership.is_complete, signal)
+    return Status(min(membership.steps_done(), most), membership.is_complete, signal,
+                  company=membership.company())

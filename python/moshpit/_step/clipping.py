@@ -1,6 +1,7 @@
 """The norm of a model's gradients, and clipping by it. Nothing here waits for a device."""
 
 from collections.abc import Iterable
+from typing import Optional
 
 import torch
 from torch import Tensor
@@ -26,8 +27,9 @@ class Gradients:
         self.norm = norms[0] if len(norms) == 1 else torch.linalg.vector_norm(
             torch.stack([norm.to(norms[0].device) for norm in norms]))
 
-    def clip(self, max_norm: float) -> None:
-        factor = (max_norm / (self.norm + _EPSILON)).clamp_(max=1.0)
+    def clip(self, max_norm: float, norm: Optional[Tensor] = None) -> None:
+        """`norm` replaces their own."""
+        factor = (max_norm / ((self.norm if norm is None else norm) + _EPSILON)).clamp_(max=1.0)
         for group in self._groups:
             parts, own = [local_part(one) for one in group], factor.to(group[0].device)
             if _HAS_FOREACH_BY_TENSOR:
@@ -45,6 +47,28 @@ class Gradients:
                 local_part(gradient).masked_fill_(flag, 0)
         self.norm = self.norm.masked_fill(is_bad, 0)
         return is_bad
+
+
+class Clipper:
+    """Clips a part of the script's batch about as the whole batch would be clipped.
+
+    By its own norm, each small part would get the same length. That gives hard examples less weight
+    than the script does, and the model ends overconfident. This machine's latest parts stand in
+    for those of the other machines.
+    """
+
+    def __init__(self, max_norm: float) -> None:
+        self.max_norm = max_norm
+        self.parts = 1  # into which the fleet divides the batch
+        self.norms: list[Tensor] = []  # of the latest ones
+
+    def clip(self, gradients: Gradients) -> None:
+        self.norms = [*self.norms, gradients.norm][-self.parts:]
+        whole = gradients.norm
+        if len(self.norms) > 1:
+            earlier = torch.stack(self.norms[:-1]).nan_to_num(0, 0).square().sum()
+            whole = ((earlier + whole.square()) / len(self.norms)).sqrt()
+        gradients.clip(self.max_norm, whole)
 
 
 _HAS_FOREACH_BY_TENSOR = "Tensor" in torch.ops.aten._foreach_mul_.overloads()  # PyTorch 2.1

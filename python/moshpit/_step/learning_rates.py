@@ -48,6 +48,13 @@ class LearningRates:
         else:
             self._restore(saved)
 
+    def leave_to_script(self, rates: list[Any]) -> None:
+        """Undoes resume(), for a loop that goes through its earlier epochs again."""
+        self._saved = None
+        for group, rate in zip(self._optimizer.param_groups, rates):
+            if rate is not None:
+                group["lr"] = group["lr"].fill_(rate) if isinstance(group["lr"], Tensor) else rate
+
     def _restore(self, saved: dict[str, Any]) -> None:
         """A script that now begins with half the learning rate goes on with half of the latest."""
         groups = self._optimizer.param_groups

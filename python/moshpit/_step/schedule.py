@@ -16,13 +16,15 @@ class Schedule:
     def __init__(self, patches: Patches) -> None:
         self.patches = patches
         self.is_over = False
+        self.checks_calls = True  # a framework or `moshpit launch` knows the schedulers
         self.pace = 1.0  # steps of the script that one of the run stands for
         self._steppers: list[_Stepper] = []
+        self._has_any = False
         self._step = 0
         self.own_steps = 0  # this machine's calls of optimizer.step()
 
     def __bool__(self) -> bool:
-        return bool(self._steppers)
+        return self._has_any
 
     def is_ahead(self) -> bool:
         """Returns whether a scheduler had made more steps than the run when it was added."""
@@ -39,6 +41,17 @@ class Schedule:
                                             "either as scheduler= or to follow().")
         self._steppers.append(_Stepper(scheduler, every, times, self))
         self._steppers[-1].advance_to(self._step)
+        self._has_any = True
+
+    def keep_only(self, schedulers: dict[Any, int]) -> None:
+        """For a framework that replaces schedulers during the run. New ones begin here, and the
+        others count the script's calls again."""
+        self._steppers = [one for one in self._steppers if one.scheduler in schedulers]
+        for scheduler, every in schedulers.items():
+            if all(one.scheduler is not scheduler for one in self._steppers):
+                stepper = _Stepper(scheduler, every, 1, self)
+                stepper.offset = stepper.at - stepper.due_at(self._step)
+                self._steppers.append(stepper)
 
     def advance_to(self, step: int) -> None:
         """Sets the hyperparameters for the optimizer step that follows `step` earlier ones."""
@@ -82,6 +95,7 @@ class _Stepper:
                                             "steps). Drive any other schedule from your loop, by "
                                             "optimizer.steps_done.")
         self.scheduler = scheduler
+        self.offset = 0
         self._every, self._times = every, times
         self._schedule = schedule
         self._added_at = schedule.own_steps
@@ -104,7 +118,9 @@ class _Stepper:
         self.at, self._has_stepped = self._first_at, False
 
     def due_at(self, step: int) -> int:
-        return int(step * self._schedule.pace) // self._every * self._times
+        """OneCycleLR raises an error beyond its total_steps."""
+        due = int(step * self._schedule.pace) // self._every * self._times + self.offset
+        return min(due, getattr(self.scheduler, "total_steps", None) or due)
 
     def advance_to(self, step: int) -> None:
         """Makes every step on the way, because many schedulers build on their previous value."""
@@ -125,14 +141,16 @@ class _Stepper:
         """After the run, only a call that belongs to the loop's last step is still ignored."""
         now, before = self._schedule.own_steps, self._called_at
         self._called_at = now
-        if not self._schedule.is_over:
+        if self not in self._schedule._steppers:
+            self._step(*arguments, **named)
+        elif not self._schedule.is_over:
             self._check_pace(now - (self._added_at if before is None else before))
         elif before == now or (before is None and now - self._added_at > self._every):
             self._step(*arguments, **named)
 
     def _check_pace(self, steps: int) -> None:
         """The script's own calls show whether the scheduler counts what we take it to count."""
-        if steps >= 2 * self._every:
+        if steps >= 2 * self._every and self._schedule.checks_calls:
             raise Error("invalid_argument", f"The script steps its scheduler once in {steps} "
                                             f"optimizer steps, but moshpit once in {self._every}, "
                                             "so the learning rate was wrong. Instead of passing "

@@ -22,7 +22,7 @@ from moshpit._state.optimizer_list import members_of, stepped_by
 from moshpit._state.optimizer_state import is_a, settings_of
 from moshpit._state.shards import gathered, is_sharded
 from moshpit._state.tensors import Vector, locations_of, release_pages
-from moshpit._step.clipping import Gradients
+from moshpit._step.clipping import Clipper, Gradients
 from moshpit._step.closure import Closure
 from moshpit._step.edits import EditWatch
 from moshpit._step.ranks import Ranks
@@ -40,6 +40,7 @@ class SteppedOptions(NamedTuple):
     loop_state: Callable[[], bytes]
     remembers: Callable[[], bool]  # any object of the script
     roll_back_loop: Callable[[Optional[bytes]], None]
+    parts_of_batch: Callable[[], int] = lambda: 1
 
 
 class SteppedModel(TorchModel):
@@ -53,10 +54,11 @@ class SteppedModel(TorchModel):
         self.warm_up = WarmUp(optimizer)
         self.is_whole = True  # each rank holds all values
         self._is_in_place = False  # see locate_parameters()
-        self._schedule = options.schedule
+        self._schedule, self._parts_of_batch = options.schedule, options.parts_of_batch
         self._max_grad_norm = options.max_grad_norm
         if self._max_grad_norm not in (None, math.inf):
             positive_number("max_grad_norm", self._max_grad_norm)
+        self.clipper = None if self._max_grad_norm is None else Clipper(self._max_grad_norm)
         # Walking the module is too slow for every step. Each fetch and store does it.
         self._trained: dict[str, Tensor] = {}
         self._checked: Optional[Gradients] = None  # for the step that follows the check
@@ -120,8 +122,9 @@ class SteppedModel(TorchModel):
         checked, self._checked = self._checked, None
         self._trained = self._trained or self._parameters()
         self._schedule.advance_to(earlier_steps)
-        if self._max_grad_norm is not None:
-            (checked or self.own_gradients()).clip(self._max_grad_norm)
+        if self.clipper:
+            self.clipper.parts = 1 if self._mode == "collective" else self._parts_of_batch()
+            self.clipper.clip(checked or self.own_gradients())
         with self.warm_up.step_after(earlier_steps):
             self._step_optimizer(self._trained, self.closure.for_optimizer())
 
