@@ -16,6 +16,7 @@ int main(int argc, char** argv) {
       "moshpit trains one model on many unequal, unreliable machines, without a coordinator.");
   program.footer(
       "Examples:\n"
+      "  python -m moshpit launch -- COMMAND run a PyTorch script as one machine of a run\n"
       "  moshpit demo                        train with 8 processes; 2 are killed, 1 joins\n"
       "  moshpit run --data ./fashion-mnist  start a run and print its invite\n"
       "  moshpit join INVITE                 join that run from another terminal or machine\n"

@@ -61,6 +61,9 @@ foreach(name folder_faults page)
   moshpit_package_test(python_${name} processes test/${name}_test.py)
 endforeach()
 # The longest come first, so that no core is idle at the end.
+foreach(name launch launch_trainers own_loop sharing_rules)
+  moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
+endforeach()
 foreach(name examples learning fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
              auto optimizer_invite torch_state torch_conventions transformers troubled_peers resume
              data_position stopping framework_resume libraries numerics second_moments run_length

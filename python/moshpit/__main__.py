@@ -19,6 +19,9 @@ def main() -> NoReturn:
     """Replaces this process with the program, which thus gets its signals and sets its status."""
     if sys.argv[1:2] == ["check-gpu"]:
         sys.exit(_check_gpu())
+    if sys.argv[1:2] == ["launch"]:
+        from moshpit._launch import command
+        sys.exit(command.main(sys.argv[2:]))
     program = Path(__file__).parent / "bin" / "moshpit"
     # Python ignores these signals, and the program would inherit that.
     for number in (signal.SIGPIPE, signal.SIGXFSZ):

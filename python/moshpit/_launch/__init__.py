@@ -1,0 +1,1 @@
+"""`moshpit launch`: the command, and the hooks that it puts into a script's processes."""
