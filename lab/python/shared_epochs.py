@@ -2,8 +2,8 @@
 """Fine-tunes a pretrained Transformer for three shared epochs, on one machine and on four.
 
 The model is the first two layers of MiniLM with frozen embeddings, and learns which of the given
-books a passage is from. Steps are padded by sleeping, like a GPU that leaves the CPU free. "DDP" is
-one process with four times the batch, whose time says nothing.
+books a passage is from. Steps are padded by sleeping, in proportion to their samples, like a GPU
+that leaves the CPU free. "DDP" is one process with four times the batch, whose time says nothing.
 """
 
 import argparse
@@ -27,6 +27,12 @@ MODEL = "sentence-transformers/all-MiniLM-L6-v2"
 EPOCHS, BATCH, TOKENS, MACHINES = 3, 8, 24, 4
 HELD_OUT = 256  # passages
 TIMEOUT = 900.0
+FLEETS: dict[str, dict[str, Any]] = {
+    "kept": {"keep_batch": True},
+    "slow-links": {"keep_batch": True, "bandwidth": "10Mbit"},
+    "replaced": {"keep_batch": True},  # one machine is killed after an epoch
+    "whole": {"share_epochs": True},
+}
 
 Passages = list[dict[str, Any]]
 forking = multiprocessing.get_context("fork")
@@ -39,6 +45,7 @@ class Job(NamedTuple):
     step_seconds: float
     batch: int = BATCH
     run: str = ""  # without one, it is plain Transformers
+    options: tuple[tuple[str, Any], ...] = ()  # of attach()
     dies_at: float = 2.0  # a share of the run
 
 
@@ -56,8 +63,10 @@ class Classifier(torch.nn.Module):
                                                               add_pooling_layer=False)
         self.encoder.embeddings.requires_grad_(False)
         self.head = torch.nn.Linear(self.encoder.config.hidden_size, classes)
+        self.latest_batch = 0
 
     def forward(self, input_ids: torch.Tensor, labels: torch.Tensor) -> dict[str, torch.Tensor]:
+        self.latest_batch = len(labels)
         logits = self.head(self.encoder(input_ids).last_hidden_state.mean(1))
         return {"loss": torch.nn.functional.cross_entropy(logits, labels)}
 
@@ -74,10 +83,12 @@ class Pace(transformers.TrainerCallback):
         if state.epoch >= EPOCHS * self._job.dies_at:
             os.kill(os.getpid(), signal.SIGKILL)
 
-    def on_pre_optimizer_step(self, args: Any, state: Any, control: Any, **_: Any) -> None:
-        time.sleep(max(0.0, self._step_began + self._job.step_seconds - time.monotonic()))
+    def on_pre_optimizer_step(self, args: Any, state: Any, control: Any, **parts: Any) -> None:
+        batch = parts["model"].latest_batch
+        seconds = self._job.step_seconds * batch / BATCH
+        time.sleep(max(0.0, self._step_began + seconds - time.monotonic()))
         with self._samples.get_lock():
-            self._samples.value += self._job.batch
+            self._samples.value += batch
 
 
 def read_passages(books: list[Path]) -> Passages:
@@ -103,8 +114,8 @@ def train(job: Job, samples: Any, results: Any) -> None:
             per_device_eval_batch_size=64), train_dataset=job.training, callbacks=[pace])
         trainer.remove_callback(transformers.PrinterCallback)
         if job.run:
-            moshpit.attach(trainer, share_epochs=True, run=job.run, min_peers=MACHINES,
-                           listen="127.0.0.1:0")
+            moshpit.attach(trainer, run=job.run, min_peers=MACHINES, listen="127.0.0.1:0",
+                           **dict(job.options))
         trainer.train()
         seconds = time.monotonic() - pace.began
         results.put(Result(seconds, trainer.evaluate(job.held_out)["eval_loss"]))
@@ -136,7 +147,9 @@ def main() -> None:
     add = parser.add_argument
     add("books", type=Path, nargs="+", help="two or more; they may be gzipped")
     add("--passages", type=int, default=800, help="to train on; default: %(default)s")
-    add("--step-seconds", type=float, default=0.3, help="default: %(default)s")
+    add("--step-seconds", type=float, default=0.3,
+        help="for the whole batch; default: %(default)s")
+    add("--fleets", nargs="+", choices=FLEETS, default=list(FLEETS), help="default: all")
     add("--seeds", type=int, nargs="+", default=[1, 2, 3],
         help="one machine is padded only for the first; default: 1 2 3")
     options = parser.parse_args()
@@ -156,9 +169,10 @@ def main() -> None:
         measure("one machine" if is_first else "one machine, not padded",
                 job if is_first else job._replace(step_seconds=0))
         measure("DDP, not padded", job._replace(batch=MACHINES * BATCH, step_seconds=0))
-        for name, replaces in (("four machines", False), ("four, one replaced", True)):
+        for name in options.fleets:
             with tempfile.TemporaryDirectory() as folder:
-                measure(name, job._replace(run=folder), MACHINES, replaces)
+                measure(name, job._replace(run=folder, options=tuple(FLEETS[name].items())),
+                        MACHINES, replaces=name == "replaced")
 
 
 if __name__ == "__main__":
