@@ -66,6 +66,18 @@ class Transformers(OptimizerRuns):
             self.assertEqual(first.seen + second.seen, whole.seen)
             self.assert_close(second.value, 0.1)
 
+    def test_the_trainers_own_checkpoint_skips_no_shared_data(self):
+        folder, whole, first, second = self.folder(), Value(), Value(17), Value()
+
+        def trainer(folder, model):
+            return self.trainer(folder, model, DATA[0](), {"share_epochs": True}, max_steps=-1,
+                                num_train_epochs=3, save_steps=4)
+
+        trainer(self.folder(), whole).train()
+        self.assertRaises(SystemExit, trainer(folder, first).train)
+        trainer(folder, second).train(resume_from_checkpoint=True)
+        self.assertEqual(first.seen + second.seen, whole.seen)
+
     def test_an_interrupted_trainer_clips_again(self):
         signal.signal(signal.SIGINT, signal.default_int_handler)
         trainer = self.trainer(self.folder(), Value(17, signal.SIGINT), DATA[0]())

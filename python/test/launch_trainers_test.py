@@ -83,6 +83,17 @@ class Drawn(OptimizerRuns):
                            for options in (None, {}))
         self.assert_close(ours["weights"][0], plain["weights"][0])
 
+    def test_a_loss_that_compares_examples_gets_whole_batches(self):
+        options = {"run": str(self.folder()), "min_peers": 2}
+        settings = {"per_device_train_batch_size": 4, "gradient_accumulation_steps": 1,
+                    "max_steps": 40, "eval_steps": 50, "save_steps": 50}
+        with mock.patch.object(transformers.Trainer, "num_generations", 2, create=True):
+            peers = [self.fork(lambda *given: launched(*given, **settings), with_transformers,
+                               options, 0, self.folder(), 600, 0.02) for _ in range(2)]
+        for result in (peer.result() for peer in peers):
+            steps = sum(name == "on_step_end" for name, *_ in result["calls"])
+            self.assertEqual(len(result["seen"]), 4 * steps)
+
     def test_lightning_on_one_machine(self):
         self.check_one_machine(with_lightning)
 
