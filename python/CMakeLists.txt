@@ -67,14 +67,14 @@ endforeach()
 foreach(name examples learning fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
              auto optimizer_invite torch_state torch_conventions transformers troubled_peers resume
              data_position stopping framework_resume libraries numerics second_moments run_length
-             script_effects framework_length framework_validation shared_weights owner)
+             script_effects framework_length framework_validation shared_weights owner host_memory)
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
 endforeach()
 moshpit_package_test(python_current_suite pytorch test/suite_test.py)
 moshpit_package_test(python_current_size pytorch ../lab/python/size/size_test.py)
 # script/test sets MOSHPIT_TEST_DEVICE for --cuda. The fake device cannot run other libraries' kernels.
-foreach(name same_as_pytorch numerics device device_packing optimizer auto torch_state gpu_check
-             shared_weights)
+foreach(name same_as_pytorch numerics device device_packing device_ranks device_memory optimizer auto
+             torch_state gpu_check shared_weights)
   moshpit_package_test(python_device_${name} pytorch test/${name}_test.py)
   set_property(TEST python_device_${name} APPEND PROPERTY ENVIRONMENT MOSHPIT_TEST_DEFAULT_DEVICE=fake)
 endforeach()

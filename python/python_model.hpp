@@ -154,22 +154,32 @@ class PythonModel {
     return device;
   }
 
+  // Python only reads the views, and only during the call.
   DevicePacker device_packer() {
-    const auto send = [this](const char* function, std::span<const float> part,
-                             std::string_view message) {
+    PyObject* (*const to_bytes)(void*) = [](void* given) {
+      const auto& text = *static_cast<std::string_view*>(given);
+      return PyBytes_FromStringAndSize(text.data(), static_cast<Py_ssize_t>(text.size()));
+    };
+    PyObject* (*const to_view)(void*) = [](void* given) {
+      const auto& values = *static_cast<std::span<const float>*>(given);
+      if (values.empty()) return PyByteArray_FromStringAndSize("", 0);
+      const auto size = static_cast<Py_ssize_t>(values.size_bytes());
+      return py::memoryview::from_memory(const_cast<float*>(values.data()), size).release().ptr();
+    };
+    DevicePacker packer;
+    packer.prepare = [this](bool is_trusted) {
+      return call("_prepare_packer", "i", static_cast<int>(is_trusted)) && !failure_;
+    };
+    packer.load = [this, to_bytes](std::span<const float> part, std::string_view message) {
       const Py_ssize_t begin = part.empty() ? 0 : part.data() - span_of(0).data();
-      PyObject* (*const to_bytes)(void*) = [](void* given) {
-        const auto& text = *static_cast<std::string_view*>(given);
-        return PyBytes_FromStringAndSize(text.data(), static_cast<Py_ssize_t>(text.size()));
-      };
+      call("_describe_fragment", "nO&", begin, to_bytes, &message);
+    };
+    packer.pass = [this, to_bytes, to_view](std::span<const float> base, std::string_view message) {
       text_.clear();
-      call(function, "nnO&", begin, begin + std::ssize(part), to_bytes, &message);
+      call("_pass_on_device", "O&O&", to_view, &base, to_bytes, &message);
       return std::exchange(text_, {});
     };
-    return {[this](bool is_trusted) {
-              return call("_prepare_packer", "i", static_cast<int>(is_trusted)) && !failure_;
-            },
-            std::bind_front(send, "_load_anchor"), std::bind_front(send, "_pass_on_device")};
+    return packer;
   }
 
   struct Place {

@@ -39,15 +39,16 @@ struct DeviceCallbacks {
 };
 
 // Kernels with which a GPU packs and applies the changes of auto mode itself. The Python package
-// has them; their messages are internal, and may change with any release. Each `part` is a fragment
+// has them; their messages are internal, and may change with any release. A `part` is a fragment
 // of `parameters`, or empty for a trial on made-up weights.
 struct DevicePacker {
   // Waits for the device. False if it has given up for good, as it must if it is not trusted.
   std::function<bool(bool is_trusted)> prepare;
-  // Copies the part to the device as the fragment's base. An empty message frees that.
+  // Describes a fragment, before its first pass.
   std::function<void(std::span<const float> part, std::string_view message)> load;
-  // Returns nothing if it could not make the pass, and has changed nothing.
-  std::function<std::string(std::span<const float> part, std::string_view message)> pass;
+  // Gets the fragment's shared weights. Returns nothing if it could not make the pass, and has
+  // changed nothing.
+  std::function<std::string(std::span<const float> base, std::string_view message)> pass;
 };
 
 // A short summary of the second moments by which an optimizer such as Adam divides, for example the

@@ -90,6 +90,8 @@ class Optimizer(Optimizers):
         checkpoint_every: Seconds between two checkpoints. By default 60, or more for a large model.
         page: A port or "HOST:PORT" for the live page, /metrics and /healthz: Peer.serve_page().
         timeout: Seconds without progress after which the download of the model is given up.
+        gpu_cache: Whether the GPU keeps a copy of the shared weights, 4 bytes a parameter, so that
+            averages are faster: "on", "off", or by default "auto": only with ample free memory.
         average_moments, also_average: As for TorchModel.
         **options: Any field of RunPlan (mode, min_peers, period, codec, target_batch, ...) and any
             option of Peer.start_run() (name, listen, advertise, bandwidth, ...). The mode is
@@ -107,7 +109,7 @@ class Optimizer(Optimizers):
                  timeout: float = 30.0, average_moments: bool = True,
                  also_average: Iterable[str] = (), checkpoints: RunArgument = None,
                  page: Union[int, str, None] = None, keep_batch: bool = False,
-                 **options: Any) -> None:
+                 gpu_cache: Union[str, bool, None] = None, **options: Any) -> None:
         versions.require("torch")
         if not isinstance(model, Module):
             raise Error("invalid_argument", "The first argument must be the model, and the second "
@@ -122,7 +124,8 @@ class Optimizer(Optimizers):
         length = self._length = length_from(steps, samples, self.batch_size * count_of_ranks(),
                                             keep_batch, options)
         settings = RunSettings(length, environment.applied_to(
-            {"run": run, "checkpoints": checkpoints, "page": page, **options}))
+            {"run": run, "checkpoints": checkpoints, "page": page, "gpu_cache": gpu_cache,
+             **options}))
         self.steps = length.steps
         self._next_batch_size: Optional[float] = None
         if checkpoint_every is not None:
@@ -140,7 +143,7 @@ class Optimizer(Optimizers):
         self._loop = LoopState(self.inner, self._schedule, self._feed, self._ranks)
         stepping = SteppedOptions(self._schedule, max_grad_norm, average_moments, also_average,
                                   self._loop.encode, self._loop.remembers, self._loop.roll_back,
-                                  self._pace.parts)
+                                  self._pace.parts, settings.gpu_cache)
         try:
             if scheduler is not None:
                 self.follow(scheduler(self.inner) if callable(scheduler) else scheduler)
@@ -330,9 +333,8 @@ class Optimizer(Optimizers):
         raise TypeError("A moshpit.Optimizer cannot be copied or pickled: save its state_dict().")
 
     def _wrap(self, model: Module, stepping: SteppedOptions) -> None:
-        self._model = (RankedModel(unwrapped(model), self.inner, stepping, self._ranks)
-                       if self._ranks.is_distributed else
-                       SteppedModel(unwrapped(model), self.inner, stepping))
+        kind = RankedModel if self._ranks.is_distributed else SteppedModel
+        self._model = kind(unwrapped(model), self.inner, stepping, self._ranks)
         self._frozen = self._model._named.frozen()
         self._watch = BatchWatch(model, self._model._bus)
         self._patches.callback(self._watch.close)

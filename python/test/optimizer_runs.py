@@ -82,6 +82,8 @@ class Process:
 
 
 class OptimizerRuns(Test):
+    parent_leaves_device_alone = False
+
     def folder(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -93,7 +95,7 @@ class OptimizerRuns(Test):
         return optimizer
 
     def fork(self, function, *arguments):
-        if DEVICE.type != "cpu":
+        if DEVICE.type != "cpu" and not self.parent_leaves_device_alone:
             self.skipTest("a forked process cannot use the device")
         process = Process(function, *arguments)
         self.addCleanup(process.process.kill)

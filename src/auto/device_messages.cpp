@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 #include <vector>
 
 #include "auto/change_sketcher.hpp"
@@ -9,6 +10,9 @@
 
 namespace moshpit {
 namespace {
+
+constexpr std::uint32_t begins_chunk = 1U << 9U;
+constexpr std::uint32_t begins_bundle = 1U << 10U;
 
 std::size_t in_whole_words(std::size_t bytes) { return (bytes + 7) / 8 * 8; }
 
@@ -30,23 +34,28 @@ Items taken_from(std::string_view& answer, Items items) {
 }  // namespace
 
 std::string rows_message(std::span<const ChunkShape> chunks, std::span<const float> trial) {
-  std::vector<std::array<std::uint32_t, 4>> rows;
-  std::uint32_t bundle = 0;
-  const auto add_rows = [&](const Stretch& one, std::uint32_t chunk) {
+  std::vector<std::uint8_t> sizes;
+  std::vector<std::uint16_t> codes;
+  std::uint32_t begins = 0;
+  const auto add_rows = [&](const Stretch& one, const ChunkShape& chunk) {
     for (std::size_t i = 0; i < one.blocks(); ++i) {
-      const std::size_t first = chunks[chunk].tensors.first + one.first + i * Rotation::block;
-      rows.push_back({static_cast<std::uint32_t>(one.size_of_block(i)), chunk, bundle,
-                      ChangeSketcher::draw_at(first)});
+      const std::size_t first = chunk.tensors.first + one.first + i * Rotation::block;
+      sizes.push_back(static_cast<std::uint8_t>(one.size_of_block(i)));
+      codes.push_back(
+          static_cast<std::uint16_t>(ChangeSketcher::draw_at(first) | std::exchange(begins, 0)));
     }
   };
-  for (std::uint32_t chunk = 0; chunk < chunks.size(); ++chunk) {
-    const std::vector<Stretch> stretches = stretches_of(chunks[chunk]);
-    for (std::span<const Stretch> rest = stretches; !rest.empty(); ++bundle) {
+  for (const ChunkShape& chunk : chunks) {
+    begins = begins_chunk;
+    const std::vector<Stretch> stretches = stretches_of(chunk);
+    for (std::span<const Stretch> rest = stretches; !rest.empty();) {
+      begins |= begins_bundle;
       for (const Stretch& one : take_bundle(rest)) add_rows(one, chunk);
     }
   }
   std::string message;
-  append_array(message, rows);
+  append_array(message, sizes);
+  append_array(message, codes);
   append_array(message, trial);
   return message;
 }
@@ -61,13 +70,14 @@ bool suits_device(const Pass& pass) {
          std::ranges::all_of(pass.taken, is_int1, &TakenWork::work);
 }
 
-std::string pass_message(const Pass& pass) {
+std::string pass_message(const Pass& pass, PassTarget target) {
   const bool packs = pass.order.kind == PassOrder::Kind::pack;
   std::string message;
   message.reserve((pass.means.size() + pass.taken.size() + 1) * (pass.range.size() / 5));
   append_array(
       message,
-      std::array{static_cast<double>(pass.order.kind), static_cast<double>(pass.means.size()),
+      std::array{static_cast<double>(target), static_cast<double>(pass.range.begin),
+                 static_cast<double>(pass.order.kind), static_cast<double>(pass.means.size()),
                  static_cast<double>(pass.taken.size()), pass.mean_pull, pass.beyond,
                  pass.beyond_per_share, pass.drift.is_kept ? 1.0 : 0.0, pass.drift.advance,
                  pass.drift.renewal});

@@ -1,5 +1,5 @@
 // DevicePasses: lets a GPU make the passes over its weights, so that only packed changes cross the
-// bus. The device has its own copy of each anchor, and adds the means to it. Pure.
+// bus. Each pass gets the host's anchor, of which the device may keep a copy. Pure.
 #pragma once
 
 #include <cstdint>
@@ -22,18 +22,15 @@ class DevicePasses {
   bool pass(std::uint32_t fragment, OwnChange& change, const PassOrder& order);
   // Restores W for a pass of the host.
   void end_drift(std::uint32_t fragment);
-  // Copies the anchor to the device if it can make the next passes, or frees an outdated copy.
-  void host_has_passed(std::uint32_t fragment, OwnChange& change, const PassOrder& order);
 
  private:
   bool prepare();
-  void load(std::uint32_t fragment, const Values& anchor);
-  std::span<float> part(std::uint32_t fragment) const;
+  void describe(std::uint32_t fragment);
 
   const FragmentShapes& shapes_;
   const TrainedModel& model_;
   const DevicePacker* packer_;
-  std::vector<bool> is_loaded_;
+  std::vector<bool> is_described_;
   std::vector<bool> has_drift_;
   bool was_tried_ = false;
 };

@@ -36,7 +36,8 @@ bool is_within(double error, std::span<const float> one, std::span<const float> 
 
 bool passes_alike(const DevicePacker& packer, const Pass& pass, const WeightMemory& weights) {
   const PassResult host = pass_on_host(pass, weights);
-  const auto device = result_from(pass, packer.pass({}, pass_message(pass)));
+  const auto device =
+      result_from(pass, packer.pass(pass.anchor, pass_message(pass, PassTarget::trial)));
   return device && std::abs(device->squares / host.squares - 1) <= error_of_sums &&
          is_within(error_of_sums, device->rest, host.rest) &&
          is_within(error_of_sums, device->change, host.change) &&

@@ -68,7 +68,6 @@ std::size_t LocalWeights::pass(std::span<OwnChange> changes, const Orders& order
     } else if (!device_.pass(i, changes[i], order)) {
       device_.end_drift(i);
       pass_by_copy(changes, orders, i, i);
-      device_.host_has_passed(i, changes[i], order);
     }
   }
   return std::exchange(passed_, 0);

@@ -83,7 +83,7 @@ class OwnChange {
   // Of the change, at the latest pass that looked at it.
   double norm() const { return norm_; }
   const Values& anchor() const { return anchor_; }
-  // Whether a device has a copy of the anchor that the weights have followed so far. A pass that
+  // Whether a device's copy, if any, is the anchor that the weights have followed. A pass that
   // moves the weights ends that, until it is said again.
   bool device_has_anchor() const { return device_has_anchor_; }
   void device_got_anchor() { device_has_anchor_ = true; }

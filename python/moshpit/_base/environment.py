@@ -33,6 +33,15 @@ def _truth(text: str) -> bool:
     return words[text.lower()]
 
 
+def on_off_or_auto(text: str) -> str:
+    if text.lower() in ("on", "off", "auto"):
+        return text.lower()
+    try:
+        return "on" if _truth(text) else "off"
+    except ValueError:
+        raise ValueError("on, off or auto") from None
+
+
 class Option(NamedTuple):
     flag: str  # as the program `moshpit` spells it
     value: str
@@ -58,6 +67,8 @@ OPTIONS = {
     "name": Option("name", "NAME", "This machine's name in `moshpit status`"),
     "site": Option("site", "NAME", "Machines of one site average among themselves first"),
     "page": Option("page", "[HOST:]PORT", "Serve the live page, /metrics and /healthz"),
+    "gpu_cache": Option("gpu-cache", "on|off|auto", "Keep a copy of the shared weights on the GPU "
+                        "(default: auto, if it has ample free memory)", on_off_or_auto),
 }
 # A source that gives the first one rules out those of weaker sources.
 _EXCLUDES = {"outbound_only": ("listen", "advertise"), "listen": ("outbound_only",),

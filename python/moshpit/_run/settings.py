@@ -5,7 +5,7 @@ from typing import Any, Optional, Union
 
 from moshpit import Error
 from moshpit._base import log
-from moshpit._base.environment import ADDRESS, INVITE
+from moshpit._base.environment import ADDRESS, INVITE, on_off_or_auto
 from moshpit._moshpit import (
     PeerOptions,
     RunPlan,
@@ -32,6 +32,7 @@ class RunSettings:
         if isinstance(page, bool) or not isinstance(page, (int, str, type(None))):
             raise Error("invalid_argument", f"`page` must be a port or 'HOST:PORT', not {page!r}.")
         self.page = None if page == "" else page
+        self.gpu_cache = _gpu_cache_from(keywords.pop("gpu_cache", "auto"))
         self.length = length
         self.invite, self.folder = _invite_or_folder(run)
         self.checkpoints = os.fspath(checkpoints) if checkpoints else None
@@ -106,6 +107,13 @@ def copy_of(plan: RunPlan, **changes: Any) -> RunPlan:
 
 def _is_field(kind: type, name: str) -> bool:
     return isinstance(getattr(kind, name, None), property)
+
+
+def _gpu_cache_from(value: object) -> str:
+    try:
+        return on_off_or_auto(str(value))
+    except ValueError as error:
+        raise Error("invalid_argument", f"`gpu_cache` must be {error}, not {value!r}.") from None
 
 
 def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:

@@ -71,6 +71,13 @@ class Bus:
         else:
             self._add(_Route(False, device, values.dtype), values, receiver)
 
+    def upload(self, values: Tensor, target: Tensor) -> None:
+        """Copies between flat tensors, and needs device memory for only a part of them."""
+        count = self._copy_bytes // values.element_size()
+        for part, place in zip(values.split(count), target.split(count)):
+            self.write(part, target.device, place.copy_)
+        self.send()
+
     def send(self) -> None:
         while self._waiting:
             self._send(next(iter(self._waiting)))

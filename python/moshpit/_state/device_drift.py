@@ -15,10 +15,10 @@ class DriftOrder(NamedTuple):
 
 
 class DeviceDrift:
-    """Its methods overwrite the slab's first scratch matrix."""
+    """It lasts for one pass. Its methods overwrite the slab's first scratch matrix."""
 
-    def __init__(self, slab: Slab) -> None:
-        self._slab, self._values, self._advance = slab, torch.zeros_like(slab.anchor), 0.0
+    def __init__(self, slab: Slab, values: Tensor, advance: float) -> None:
+        self._slab, self._values, self._advance = slab, values, advance
 
     def add(self, factor: float) -> None:
         """Moves the weights in `slab.own`, except for zeros."""

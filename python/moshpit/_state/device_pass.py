@@ -1,159 +1,185 @@
-"""DevicePass: carries out a Pass (src/auto/pass.hpp) on a device, a slab at a time.
+"""DevicePass: carries out a Pass (src/auto/pass.hpp) on the devices of a machine.
 
-src/auto/device_messages.hpp describes its message and its answer.
+The ranks take the slabs in turn. A slab reaches its rank, and its result all ranks, as a sum to
+which the others add zeros: every backend has an all-reduce, and the mesh does not matter for it.
 """
 
-from collections.abc import Iterator
-from typing import Callable, NamedTuple, Optional, Union
+from typing import Any, NamedTuple, Optional, Protocol
 
+import numpy as np
 import torch
 from torch import Tensor
 
-from moshpit._state.device_drift import DeviceDrift, DriftOrder
-from moshpit._state.device_rows import ROW_BYTES, PackedRows, RowKernels
-from moshpit._state.device_slab import BLOCK, LANES, Slab
+from moshpit._state.bus import FLAT_SIZE, Bus
+from moshpit._state.device_cache import DeviceCache
+from moshpit._state.device_drift import DeviceDrift
+from moshpit._state.device_messages import APPLY, CACHED, SUMS, Answer, PackedSlab, PassMessage
+from moshpit._state.device_rows import Constants
+from moshpit._state.device_slab import BLOCK, MATRICES, ROW_BYTES, SlabShape, flat_in
+from moshpit._state.device_weights import Weights
+from moshpit._state.slab_pass import SlabPass
 
-_APPLY, _MEASURE, _PACK = range(3)  # as PassOrder::Kind
-_WORD = 8
-
-
-class Weights(NamedTuple):
-    """Both copy a range of the parameters, to or from a flat float32 tensor on the device."""
-
-    read: Callable[[range, Tensor], object]
-    write: Callable[[range, Tensor], object]
-
-
-def arrays_in(message: bytes) -> Iterator[slice]:
-    begin = _WORD
-    while begin <= len(message):
-        size = int.from_bytes(message[begin - _WORD:begin], "little")
-        yield slice(begin, begin + size)
-        begin += size + -size % _WORD + _WORD
+_PASSING_MATRICES = 3  # an anchor, the means' sum, and a sum of works or of the ranks
+_DRIFT_MATRICES = 2
+_PASSING_PIECES = 2  # what storing a piece of a tensor allocates
 
 
-def drift_order_in(message: bytes) -> DriftOrder:
-    return DriftOrder(*memoryview(message[next(arrays_in(message))]).cast("d")[-3:])
+class Team(Protocol):
+    """The ranks of a machine: see Ranks."""
+
+    index: int
+    count: int
+
+    def gather(self, value: Any) -> list[Any]: ...
+    def collect(self, value: Any) -> list[Any]: ...
+    def add_on_devices(self, tensor: Tensor) -> None: ...
 
 
-class _Upload:
-    """A message on the device."""
+class Machine(NamedTuple):
+    device: torch.device
+    team: Team
+    bus: Bus
+    cache: DeviceCache
 
-    def __init__(self, message: bytes, device: torch.device) -> None:
-        self._bytes = torch.frombuffer(bytearray(message), dtype=torch.uint8).to(device)
 
-    def _matrix(self, array: slice, dtype: torch.dtype, columns: int) -> Tensor:
-        whole = self._bytes.view(dtype)
-        first, last = array.start // whole.element_size(), array.stop // whole.element_size()
-        return whole.as_strided(((last - first) // columns, columns), (columns, 1), first)
+class Fragment:
+    """What a rank keeps between two passes. The keys are the numbers of its own slabs."""
 
-    def flips(self, array: slice) -> Tensor:
-        return self._matrix(array, torch.int8, BLOCK).float()
+    def __init__(self, slabs: list[SlabShape]) -> None:
+        self.slabs = slabs
+        self.anchors: Optional[dict[int, Tensor]] = None  # on the device
+        self.drifts: Optional[dict[int, Tensor]] = None  # there, or in main memory
+        self.advance = 0.0
 
-    def packed(self, flips: slice, scales: slice, negative: slice, masked: slice,
-               zeros: slice) -> PackedRows:
-        masks = None
-        if masked.start < masked.stop:
-            masks = self._bytes.new_zeros(negative.stop - negative.start)
-            masks.view(-1, ROW_BYTES).index_copy_(0, self._bytes[masked].view(torch.int64),
-                                                  self._bytes[zeros].view(-1, ROW_BYTES))
-        return PackedRows(self.flips(flips), self._matrix(scales, torch.float32, 1),
-                          self._bytes[negative], masks)
+    def trim(self, cache: DeviceCache) -> None:
+        if not cache.keeps_anchors:
+            self.anchors = None
+        if self.drifts and not cache.keeps_drift:
+            self.drifts = {number: one.cpu() for number, one in self.drifts.items()}
+
+
+def working_values(slab: int, has_drift: bool = False) -> int:
+    """The most float32 values that a pass allocates, for slabs of this many."""
+    matrices = MATRICES + _PASSING_MATRICES + _DRIFT_MATRICES * has_drift
+    return matrices * slab + _PASSING_PIECES * min(slab, FLAT_SIZE)
 
 
 class DevicePass:
-    def __init__(self, message: bytes, slabs: dict[Slab, RowKernels], device: torch.device,
-                 drift: DriftOrder, drifts: dict[Slab, DeviceDrift]) -> None:
+    def __init__(self, order: PassMessage, fragment: Fragment, machine: Machine) -> None:
         """Takes the memory that the kernels need, so a lack of it changes no weight."""
-        self._slabs, upload = slabs, _Upload(message, device)
-        numbers, flips, *arrays = arrays_in(message)
-        self._kind, means, taken, *factors = memoryview(message[numbers]).cast("d")
-        self._mean_pull, self._beyond, self._beyond_per_share = factors[:3]
-        self._drift, self._drifts = drift, drifts
-        if self._drift.is_kept and not drifts:
-            drifts.update({slab: DeviceDrift(slab) for slab in slabs})
-        if self._drift.renewal:
-            self._latest_drift = torch.empty_like(max((slab.own for slab in slabs), key=len))
-        given = (upload.packed(*arrays[i:i + 5]) for i in range(0, len(arrays), 5))
-        self._means = [next(given) for _ in range(int(means))]
-        self._taken = [next(given) for _ in range(int(taken))]
-        self._under_way = list(given)
+        self._order, self._fragment, self._machine = order, fragment, machine
+        device, team = machine.device, machine.team
+        if order.target != CACHED:
+            fragment.anchors = None
+        self._uploads = order.reads_anchor and fragment.anchors is None
+        self._has_drift = bool(order.drift.is_kept) or fragment.drifts is not None
+        self._changes = bool(order.means) or self._has_drift
+        self._anchors = fragment.anchors
+        if self._uploads and machine.cache.keeps_anchors:
+            own = list(enumerate(fragment.slabs))[team.index::team.count]
+            self._anchors = {number: _matrix(one, device) for number, one in own}
+        rows = max(len(one.codes) for one in fragment.slabs)
+        self._room = torch.empty(MATRICES, rows, BLOCK, dtype=torch.float32, device=device)
+        self._constants = Constants(device)
+        self._sums = self._room.new_zeros(SUMS)
+        self._packed: list[PackedSlab] = []
+        # PyTorch's allocator keeps this memory for the tensors to come.
+        self._room.new_empty(working_values(rows * BLOCK, self._has_drift) - self._room.numel())
 
-        rows = max(slab.rows.stop for slab in slabs) if self._kind == _PACK else 0
-        self._results = torch.zeros(1 + 2 * LANES**2 + rows * (1 + ROW_BYTES // 2),
-                                    dtype=torch.float32, device=device)
-        self._squares, sketches, self._magnitudes, bits = self._results.split_with_sizes(
-            [1, 2 * LANES**2, rows, rows * ROW_BYTES // 2])
-        self._rest, self._change = sketches.view(2, LANES, LANES)
-        if rows:
-            self._flips = upload.flips(flips)
-            self._bits = bits.view(torch.uint8).view(2, rows, ROW_BYTES)
+    def run(self, weights: Weights, anchor: Tensor) -> Answer:
+        """All ranks call it. Only rank 0 needs the fragment's anchor, in main memory."""
+        fragment, ranks = self._fragment, self._machine.team.count
+        if self._has_drift and fragment.drifts is None:
+            fragment.drifts, fragment.advance = {}, 0.0
+        if self._changes or self._order.kind != APPLY:
+            for first in range(0, len(fragment.slabs), ranks):
+                self._pass_over(first, fragment.slabs[first:first + ranks], weights, anchor)
+        fragment.anchors, fragment.advance = self._anchors, self._order.drift.advance
+        if not self._order.drift.is_kept:
+            fragment.drifts = None
+        sums = np.empty(SUMS, np.float32)
+        self._machine.bus.read(self._sums, torch.from_numpy(sums).copy_)
+        self._machine.bus.wait()
+        return Answer(sums, self._packed)
 
-    def run(self, weights: Weights, answers: bool) -> bytes:
-        measures = answers and self._kind != _APPLY
-        changes = bool(self._means or self._drifts)
-        for slab, kernels in self._slabs.items() if changes or measures else ():
-            pulled, drift = self._pulled(slab, kernels), self._drifts.get(slab)
-            weights.read(slab.values, slab.flat)
-            own = slab.flat_to_own()
-            if self._means:
-                if drift:
-                    drift.advance_to(0)
-                self._apply(slab, kernels, pulled)
-            if drift:
-                drift.advance_to(self._drift.advance)
-            if changes:
-                weights.write(slab.values, slab.own_to_flat())
-            if measures:
-                if drift:
-                    drift.add(self._drift.advance)
-                self._pack(slab, kernels, own.sub_(slab.anchor))
-        if not self._drift.is_kept:
-            self._drifts.clear()
-        return self._results.cpu().numpy().tobytes() if answers else b""
+    def _pass_over(self, first: int, shapes: list[SlabShape], weights: Weights,
+                   base: Tensor) -> None:
+        """One slab for each rank, except at the end of the fragment."""
+        team, work, anchor, drift = self._machine.team, None, None, None
+        number = first + team.index
+        if team.index < len(shapes):
+            work = SlabPass(self._order, shapes[team.index], self._room, self._constants,
+                            self._machine.bus)
+            if self._anchors is not None:
+                anchor = self._anchors[number]
+            elif self._uploads:
+                anchor = torch.empty_like(work.slab.own)
+        for rank, shape in enumerate(shapes):
+            own = work if rank == team.index else None
+            self._read(shape, weights, own)
+            if self._uploads:
+                self._upload(shape, base)
+                if own and anchor is not None:
+                    own.slab.from_flat(anchor)
+        if work:
+            kept = self._drift_of(number, work.slab.shape)
+            drift = None if kept is None else DeviceDrift(work.slab, kept, self._fragment.advance)
+            work.apply(anchor, not self._uploads, drift, self._sums)
+            self._keep_drift(number, kept)
+        for rank, shape in enumerate(shapes if self._changes else ()):
+            self._write(shape, weights, work if rank == team.index else None)
+        if work and (packed := work.measure(anchor, drift, self._sums)):
+            self._download(work.slab.shape, packed)
 
-    def _pulled(self, slab: Slab, kernels: RowKernels) -> Optional[Tensor]:
-        """The sum of the taken works, in the second scratch matrix."""
-        total = None
-        for work in self._taken if self._means else ():
-            earlier = None if total is None else slab.own.copy_(total)
-            total = kernels.unpacked(work)
-            if earlier is not None:
-                total.add_(earlier)
-        return total
+    def _read(self, shape: SlabShape, weights: Weights, own: Optional[SlabPass]) -> None:
+        flat = flat_in(self._room, shape)
+        if own or weights.is_sharded:
+            weights.read(shape.values, flat, own is not None)
+        if weights.is_sharded:
+            self._machine.team.add_on_devices(flat)
+        if own:
+            own.slab.from_flat(own.slab.own)
 
-    def _apply(self, slab: Slab, kernels: RowKernels, pulled: Optional[Tensor]) -> None:
-        beyond: Union[float, Tensor] = self._beyond + self._beyond_per_share
-        latest = None
-        if pulled is not None:
-            if self._drift.renewal:
-                latest = torch.neg(pulled, out=self._latest_drift[:len(pulled)])
-            if self._mean_pull:
-                share = self._share_of_pull(slab, pulled)
-                pulled.mul_(share)
-                beyond = share.mul_(self._beyond_per_share).add_(self._beyond)
-            slab.own.add_(pulled)
-            kernels.add_to_sketch(pulled, self._rest)
-        for mean in map(kernels.unpacked, self._means):
-            if latest is not None:
-                latest.sub_(mean, alpha=self._beyond_per_share)
-            slab.anchor.add_(mean)
-            slab.own.add_(mean).add_(mean.mul_(beyond))
-            kernels.add_to_sketch(mean, self._rest)
-        if latest is not None:
-            self._drifts[slab].renew(self._drift.renewal, latest)
+    def _upload(self, shape: SlabShape, base: Tensor) -> None:
+        flat, begin = flat_in(self._room, shape), shape.values.start - self._order.begin
+        if len(base):
+            self._machine.bus.upload(base[begin:begin + len(flat)], flat)
+        else:
+            flat.zero_()
+        self._machine.team.add_on_devices(flat)
 
-    def _share_of_pull(self, slab: Slab, pulled: Tensor) -> Tensor:
-        spare = slab.scratch[0]
-        along = slab.sum_by_bundle(torch.sub(slab.anchor, slab.own, out=spare).mul_(pulled))
-        squares = slab.sum_by_bundle(torch.mul(pulled, pulled, out=spare))
-        ratio = along.mul_(self._mean_pull).div_(squares)
-        return ratio.nan_to_num_(1.0).clamp_(0, 1).index_select(0, slab.bundle_of_row)
+    def _write(self, shape: SlabShape, weights: Weights, own: Optional[SlabPass]) -> None:
+        flat = flat_in(self._room, shape)
+        if own:
+            own.slab.own_to_flat()
+        else:
+            flat.zero_()
+        self._machine.team.add_on_devices(flat)
+        weights.write(shape.values, flat)
 
-    def _pack(self, slab: Slab, kernels: RowKernels, change: Tensor) -> None:
-        self._squares.add_(torch.mul(change, change, out=slab.scratch[0]).sum())
-        kernels.add_to_sketch(change, self._change)
-        for work in self._under_way:
-            change.add_(kernels.unpacked(work))
-        if self._kind == _PACK:
-            kernels.pack(change, self._flips, self._magnitudes, self._bits)
+    def _drift_of(self, number: int, shape: SlabShape) -> Optional[Tensor]:
+        drifts, device = self._fragment.drifts, self._machine.device
+        if drifts is None:
+            return None
+        return drifts[number].to(device) if number in drifts else _matrix(shape, device).zero_()
+
+    def _keep_drift(self, number: int, values: Optional[Tensor]) -> None:
+        drifts = self._fragment.drifts
+        if drifts is None or values is None:
+            return
+        if self._machine.cache.keeps_drift:
+            drifts[number] = values
+        elif self._order.drift.renewal:
+            drifts[number] = values.cpu()
+
+    def _download(self, shape: SlabShape, packed: tuple[Tensor, Tensor]) -> None:
+        rows, bus = len(shape.codes), self._machine.bus
+        arrays = np.empty(rows, np.float32), np.empty((2, rows, ROW_BYTES), np.uint8)
+        for tensor, array in zip(packed, arrays):
+            bus.read(tensor, torch.from_numpy(array).copy_)
+        bus.send()
+        self._packed.append(PackedSlab(shape.rows, *arrays))
+
+
+def _matrix(shape: SlabShape, device: torch.device) -> Tensor:
+    return torch.empty(len(shape.codes), BLOCK, dtype=torch.float32, device=device)

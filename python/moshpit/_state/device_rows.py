@@ -2,39 +2,40 @@
 
 Neither autocast nor TF32 changes them: they are elementwise operations, lookups and sums in
 float32, and a product of signs that is exact in 16 bits. src/codec/block_rows.hpp describes the
-rows. A pass costs the CPU what its launches cost, so views are made once, and memory is kept.
+rows. A pass costs the CPU what its launches cost, so views are made once for each slab.
 """
 
-import functools
-from typing import NamedTuple, Optional
+from typing import NamedTuple
 
-import numpy as np
 import torch
 from torch import Tensor
 
-from moshpit._state.device_slab import BLOCK, LANES, Slab
-
-ROW_BYTES = BLOCK // 8
+from moshpit._state.device_slab import BLOCK, LANES, ROW_BYTES, Slab
 
 
 class PackedRows(NamedTuple):
-    """A RowsToUnpack on the device. If any row has zeros, all rows have a mask."""
+    """A slab's part of a RowsToUnpack, on the device."""
 
     flips: Tensor
     scales: Tensor
     negative: Tensor
-    zeros: Optional[Tensor]
+    masked: Tensor
+    zeros: Tensor
 
 
 class Constants:
+    """They are computed where they are needed, so no device keeps them between two passes."""
+
     def __init__(self, device: torch.device) -> None:
-        bits = np.unpackbits(np.arange(256, dtype=np.uint8)[:, None], axis=1, bitorder="little")
-        hadamard = functools.reduce(np.kron, [np.array([[1, 1], [1, -1]])] * 7)
-        self.signs_of_byte, self.hadamard, self.plus_minus = (
-            torch.from_numpy(np.array(one, np.float32)).to(device)
-            for one in (1 - 2.0 * bits, hadamard, [[1], [-1]]))
-        self.bits_of_byte = torch.from_numpy(bits).to(device)
-        self.powers = torch.from_numpy(1 << np.arange(8, dtype=np.uint8)).to(device)
+        numbers = torch.arange(256, dtype=torch.int32, device=device)
+        one = numbers[1]
+        bits = numbers[:, None] >> numbers[:8] & one
+        self.bits_of_byte = bits.to(torch.uint8)
+        self.signs_of_byte = 1 - 2 * bits.float()
+        self.powers = (one << numbers[:8]).to(torch.uint8)
+        self.plus_minus = self.signs_of_byte[:2, :1].contiguous()
+        common_bits = (bits[:BLOCK, None] & bits[:BLOCK]).sum(2)
+        self.hadamard = 1 - 2 * (common_bits.int() & one).float()
 
 
 class RowKernels:
@@ -55,27 +56,27 @@ class RowKernels:
 
     def unpacked(self, packed: PackedRows) -> Tensor:
         """The result is the second scratch matrix."""
-        constants, slab = self._constants, self._slab
-        self._sign_bytes.copy_(slab.part_of(packed.negative, ROW_BYTES))
+        constants = self._constants
+        self._sign_bytes.copy_(packed.negative.view(-1))
         torch.index_select(constants.signs_of_byte, 0, self._sign_bytes, out=self._octets)
         values = torch.mm(self._first, constants.hadamard, out=self._second)
-        values.mul_(slab.part_of(packed.scales)).mul_(self._of_each_row(packed.flips))
-        if packed.zeros is not None:
-            self._mask_bytes.copy_(slab.part_of(packed.zeros, ROW_BYTES))
+        values.mul_(packed.scales).mul_(self._of_each_row(packed.flips))
+        if len(packed.masked):
+            self._mask_bytes.zero_().view(-1, ROW_BYTES).index_copy_(0, packed.masked,
+                                                                     packed.zeros.int())
             torch.index_select(constants.bits_of_byte, 0, self._mask_bytes, out=self._zero_octets)
             values.masked_fill_(self._is_zero, 0)
         return values
 
-    def pack(self, values: Tensor, flips: Tensor, magnitudes: Tensor, bits: Tensor) -> None:
-        """Fills its rows of a TransformedRows. `values` is no scratch matrix."""
+    def pack(self, values: Tensor, flips: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns its rows of a TransformedRows. `values` is no scratch matrix."""
         self._of_each_row(flips).mul_(values)
         for even, odd, result in self._stages:
             torch.addcmul(even, odd, self._constants.plus_minus, out=result)
         torch.lt(self._second, 0, out=self._is_negative)
         torch.eq(values, 0, out=self._is_zero)
-        torch.sum(self._flags.mul_(self._constants.powers), 3, dtype=torch.uint8,
-                  out=bits[:, self._slab.rows])
-        torch.sum(self._second.abs_(), 1, out=self._slab.part_of(magnitudes))
+        bits = self._flags.mul_(self._constants.powers).sum(3, dtype=torch.uint8)
+        return self._second.abs_().sum(1), bits
 
     def add_to_sketch(self, values: Tensor, sums_by_turn: Tensor) -> None:
         """As ChangeSketcher does."""
@@ -84,7 +85,7 @@ class RowKernels:
         sums_by_turn.index_add_(0, self._slab.turns, self._sums_by_lane)
 
     def _of_each_row(self, of_chunks: Tensor) -> Tensor:
-        return torch.index_select(of_chunks, 0, self._slab.chunk_of_row, out=self._first)
+        return torch.index_select(of_chunks.float(), 0, self._slab.chunk_of_row, out=self._first)
 
 
 def _stage(source: Tensor, target: Tensor) -> tuple[Tensor, Tensor, Tensor]:

@@ -1,61 +1,82 @@
 """Slab: whole chunks of a fragment that a device computes at once, as rows of 128 values."""
 
+from typing import NamedTuple
+
 import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
 BLOCK = 128
+ROW_BYTES = BLOCK // 8
 LANES = 32  # of a sketch
-MATRICES = 3  # of a slab's shape that a pass works in
+MATRICES = 3  # of a slab's shape that every pass works in
+_SIGNS = BLOCK // LANES  # bits of a row's code, which its turn follows
+_BEGINS_CHUNK, _BEGINS_BUNDLE = 9, 10  # the next bits
+
+
+class SlabShape(NamedTuple):
+    """It lies in main memory. `rows` and `chunks` count within the fragment."""
+
+    values: range
+    rows: slice
+    chunks: slice
+    bundles: int
+    codes: NDArray[np.int16]
+    runs: list[int]  # of values; each ends with a short row, or with the slab
+    gaps: list[int]  # the zeros that fill that row up
+
+
+def cut_into_slabs(begin: int, sizes: NDArray[np.uint8], codes: NDArray[np.int16],
+                   count: int) -> list[SlabShape]:
+    """Returns up to `count` of about the same size. `begin` is the fragment's first value."""
+    starts = np.append(np.flatnonzero(codes >> _BEGINS_CHUNK & 1), len(codes))
+    cuts = np.unique(starts.searchsorted(np.arange(count + 1) * len(codes) // count)).tolist()
+    slabs = []
+    for first, last in zip(cuts, cuts[1:]):
+        rows = slice(int(starts[first]), int(starts[last]))
+        own = sizes[rows].astype(np.int64)
+        ends = np.union1d(np.flatnonzero(own < BLOCK), [len(own) - 1])
+        runs = np.diff(own.cumsum()[ends], prepend=0).tolist()
+        slabs.append(SlabShape(range(begin, begin + sum(runs)), rows, slice(first, last),
+                               int((codes[rows] >> _BEGINS_BUNDLE).sum()), codes[rows], runs,
+                               (BLOCK - own[ends]).tolist()))
+        begin += sum(runs)
+    return slabs
+
+
+def flat_in(room: Tensor, shape: SlabShape) -> Tensor:
+    """For the values without padding. It is the first scratch matrix."""
+    return room[1].view(-1)[:len(shape.values)]
 
 
 class Slab:
-    """Only the anchor is its own. All slabs share `room`, in which the other matrices lie."""
+    """It lasts for one pass. All slabs of a rank share `room`, in which their matrices lie."""
 
-    def __init__(self, table: NDArray[np.int32], rows: slice, begin: int, room: Tensor) -> None:
-        """The table has each row's size, chunk, bundle and draw. `begin` is the first value."""
-        sizes, chunks, bundles, draws = table[rows].T
-        self.rows, self.values = rows, range(begin, begin + int(sizes.sum()))
-        self.anchor = room.new_zeros(len(sizes), BLOCK)
-        self.own, *self.scratch = room[:, :len(sizes)].unbind()
-        self.flat = self.scratch[0].view(-1)[:len(self.values)]
-        self._cut_into_runs(sizes)
-
-        counts = np.bincount(bundles - bundles[0])[:, None]
-        columns = np.arange(counts.max())
-        members = np.where(columns < counts, counts.cumsum(0) - counts + columns, len(sizes))
-        self.chunk_of_row, self.bundle_of_row, self.turns, self._members = (
-            torch.from_numpy(one.astype(np.int32)).to(room.device)
-            for one in (chunks, bundles - bundles[0], draws // 16, members.ravel()))
-        bits = draws[:, None, None] >> np.arange(BLOCK // LANES)[:, None] & 1
-        self.sketch_signs = torch.from_numpy((1 - 2 * bits).astype(np.int8)).to(room.device)
-        self._sums_and_zero = room.new_zeros(len(sizes) + 1)
-        self._sums, self._bundles = self._sums_and_zero[:-1], len(counts)
-
-    def _cut_into_runs(self, sizes: NDArray[np.int32]) -> None:
-        """A run of values ends with a short row, which zeros fill up."""
-        ends = np.union1d(np.flatnonzero(sizes < BLOCK), [len(sizes) - 1])
-        runs = np.diff(sizes.cumsum()[ends], prepend=0).tolist()
-        gaps, zeros = (BLOCK - sizes[ends]).tolist(), self.own.new_zeros(BLOCK)
-        self._padded = self.own.view(-1)
-        self._runs_and_gaps = [one for run, gap in zip(self.flat.split_with_sizes(runs), gaps)
+    def __init__(self, shape: SlabShape, codes: Tensor, room: Tensor) -> None:
+        self.shape = shape
+        self.own, *self.scratch = room[:, :len(codes)].unbind()
+        self._flat = flat_in(room, shape)
+        zeros = room.new_zeros(BLOCK)
+        self._runs_and_gaps = [one for run, gap in zip(self._flat.split_with_sizes(shape.runs),
+                                                       shape.gaps)
                                for one in (run, zeros[:gap]) if len(one)]
-        self._runs = self._padded.split_with_sizes(np.ravel([runs, gaps], "F").tolist())[::2]
+        numbers = torch.arange(LANES, dtype=torch.int32, device=codes.device)
+        bits = codes.int()[:, None] >> numbers[:_BEGINS_BUNDLE + 1]
+        self.turns = bits[:, _SIGNS] & numbers[LANES - 1]
+        bits &= numbers[1]
+        self.sketch_signs = 1 - 2 * bits[:, :_SIGNS, None].to(torch.int8)
+        self.chunk_of_row = bits[:, _BEGINS_CHUNK].cumsum(0).sub_(1)
+        self.bundle_of_row = bits[:, _BEGINS_BUNDLE].cumsum(0).sub_(1)
 
-    def part_of(self, of_fragment: Tensor, each_row: int = 1) -> Tensor:
-        first, last = each_row * self.rows.start, each_row * self.rows.stop
-        return of_fragment if last - first == len(of_fragment) else of_fragment[first:last]
+    def from_flat(self, matrix: Tensor) -> Tensor:
+        torch.cat(self._runs_and_gaps, out=matrix.view(-1))
+        return matrix
 
-    def flat_to_own(self) -> Tensor:
-        torch.cat(self._runs_and_gaps, out=self._padded)
-        return self.own
-
-    def own_to_flat(self) -> Tensor:
-        return torch.cat(self._runs, out=self.flat)
+    def own_to_flat(self) -> None:
+        lengths = np.ravel([self.shape.runs, self.shape.gaps], "F").tolist()
+        torch.cat(self.own.view(-1).split_with_sizes(lengths)[::2], out=self._flat)
 
     def sum_by_bundle(self, rows: Tensor) -> Tensor:
-        """With index_add_(), the ranks of a machine could get different last bits."""
-        torch.sum(rows, 1, out=self._sums)
-        sums = self._sums_and_zero.index_select(0, self._members)
-        return sums.view(self._bundles, -1).sum(1, keepdim=True)
+        sums = rows.new_zeros(self.shape.bundles, 1)
+        return sums.index_add_(0, self.bundle_of_row, rows.sum(1, keepdim=True))

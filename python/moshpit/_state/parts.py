@@ -2,16 +2,18 @@
 
 import functools
 from collections.abc import Iterator
-from typing import Optional
+from typing import Callable, Optional
 
 import torch
 from torch import Tensor
 
 from moshpit._state.bus import FLAT_SIZE
 from moshpit._state.copier import Copier, move_into
-from moshpit._state.pieces import Piece, in_range, pieces_of, rounded_without_bias
+from moshpit._state.pieces import Piece, in_range, own_pieces_of, pieces_of, rounded_without_bias
 from moshpit._state.tensors import Vector
 from moshpit._state.weight_copies import WeightCopies
+
+_Places = Iterator[tuple[Piece, Tensor]]
 
 
 class Parts:
@@ -62,14 +64,14 @@ class Parts:
 
     def gather(self, vector: Vector, trained: dict[str, Tensor], values: range,
                flat: Tensor) -> None:
-        """Like read_parameters(), into a tensor on their device that has only this range."""
-        for piece, place in _places_in(flat, vector, trained, values, len(values)):
+        """Copies what this rank holds into a tensor on its device that has only this range."""
+        for piece, place in _places_in(flat, vector, trained, values, len(values), own_pieces_of):
             place.copy_(piece.get())
 
     def scatter(self, vector: Vector, trained: dict[str, Tensor], values: range,
                 flat: Tensor) -> None:
         self.forget()
-        for piece, place in _places_in(flat, vector, trained, values, FLAT_SIZE):
+        for piece, place in _places_in(flat, vector, trained, values, FLAT_SIZE, own_pieces_of):
             self._put(0.0, piece, place)
 
     def overwrite(self, vector: Vector, trained: dict[str, Tensor], values: range,
@@ -98,7 +100,8 @@ class Parts:
 
 
 def _places_in(flat: Tensor, vector: Vector, trained: dict[str, Tensor], values: range,
-               largest: int) -> Iterator[tuple[Piece, Tensor]]:
+               largest: int, cut: Callable[..., _Places] = pieces_of) -> _Places:
     for name, tensor in in_range(vector, trained, values).items():
-        for piece, place in pieces_of(tensor, vector.views[name], values, largest):
-            yield piece, flat.narrow(0, place.storage_offset() - values.start, len(place))
+        for piece, place in cut(tensor, vector.views[name], values, largest):
+            begin = place.storage_offset() - values.start if len(place) else 0
+            yield piece, flat.narrow(0, begin, len(place))

@@ -8,7 +8,7 @@ import torch
 from torch import Tensor
 
 from moshpit._state.bus import FLAT_SIZE
-from moshpit._state.shards import gathered
+from moshpit._state.shards import gathered, is_sharded, local_part, own_rows
 from moshpit._state.tensors import Vector, as_real, assign, is_plain
 
 _DROPPED_BITS = {torch.bfloat16: 16, torch.float16: 13}  # of a float32
@@ -16,11 +16,12 @@ _SPREAD = 40503  # 2**16 over the golden ratio, so that neighbours get very diff
 
 
 class Piece(NamedTuple):
-    """For a sharded tensor, all ranks call each method together."""
+    """For a sharded tensor, all ranks call each method together, unless the piece is local."""
 
     tensor: Tensor
     begin: int
     end: int
+    is_local: bool = False  # it counts within this rank's shard
 
     def get(self) -> Tensor:
         """Returns flat real values on the tensor's device, possibly in the tensor's own memory."""
@@ -29,6 +30,9 @@ class Piece(NamedTuple):
         return part.to(self.tensor.device)
 
     def set(self, values: Tensor) -> None:
+        if self.is_local:
+            Piece(local_part(self.tensor), self.begin, self.end).set(values)
+            return
         if _has_flat_view(self.tensor):
             self.get().copy_(values)
             return
@@ -40,7 +44,8 @@ class Piece(NamedTuple):
         assign(self.tensor, values.view(shape))
 
     def _all(self) -> Tensor:
-        return as_real(gathered(self.tensor).detach()).reshape(-1)
+        whole = local_part(self.tensor) if self.is_local else gathered(self.tensor)
+        return as_real(whole.detach()).reshape(-1)
 
 
 def start_of(tensor: Tensor, count: int) -> Piece:
@@ -70,6 +75,23 @@ def pieces_of(tensor: Tensor, view: Tensor, values: range,
     for first in range(begin, end, size):
         last = min(first + size, end)
         yield Piece(tensor, first, last), view.view(-1)[first:last]
+
+
+def own_pieces_of(tensor: Tensor, view: Tensor, values: range,
+                  largest: int) -> Iterator[tuple[Piece, Tensor]]:
+    """Like pieces_of(), for what this rank holds. A sharded tensor has one, if only an empty one.
+
+    Requires: own_rows(tensor).
+    """
+    if not is_sharded(tensor):
+        yield from pieces_of(tensor, view, values, largest)
+        return
+    rows = own_rows(tensor)
+    assert rows is not None
+    shard = view[rows.start:rows.stop] if tensor.dim() else view
+    pieces = list(pieces_of(local_part(tensor), shard, values, largest))
+    for piece, place in pieces or [(Piece(tensor, 0, 0), view.view(-1)[:0])]:
+        yield Piece(tensor, piece.begin, piece.end, is_local=True), place
 
 
 def rounded_without_bias(values: Tensor, dtype: torch.dtype, seed: int) -> Tensor:

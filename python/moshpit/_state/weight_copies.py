@@ -59,8 +59,8 @@ class WeightCopies:
             change = values - piece.get()
             if moves_copies:
                 self._move_copies(piece, change)
-            if not self._has_changed:
-                self._changes.append(change.any())
+            if not self._has_changed:  # which all ranks must find alike
+                self._changes.append(change.new_ones(()) if piece.is_local else change.any())
 
     @contextlib.contextmanager
     def step_of(self, members: Iterable[Optimizer]) -> Iterator[None]:

@@ -82,6 +82,20 @@ class Ranks:
             dist.all_gather_object(values, value, self._group)
         return values
 
+    def collect(self, value: T) -> list[T]:
+        """Like gather(), but only rank 0 gets the others' values."""
+        values = [value] * self.count
+        if self.count > 1:
+            dist.gather_object(value, None if self.index else values, 0, self._group)
+        return values
+
+    def add_on_devices(self, tensor: Tensor) -> None:
+        """Replaces it with the sum of all ranks. This uses the script's own group, such as NCCL."""
+        if self.count > 1:
+            from torch.distributed import _functional_collectives as collectives
+            world: Any = dist.group.WORLD
+            tensor.copy_(collectives.all_reduce(tensor, "sum", world))
+
     def _follow(self, model: object) -> Any:
         failure: Optional[Error] = None
         while True:

@@ -83,11 +83,11 @@ class Relay:
     def _prepare_packer(self, is_trusted: bool) -> Any:
         return self._call("prepare_packer", is_trusted)
 
-    def _load_anchor(self, begin: int, end: int, message: bytes) -> None:
-        self._call("load_anchor", range(begin, end), message)
+    def _describe_fragment(self, begin: int, message: bytes) -> None:
+        self._call("describe_fragment", begin, message)
 
-    def _pass_on_device(self, begin: int, end: int, message: bytes) -> Any:
-        return self._call("pass_on_device", range(begin, end), message)
+    def _pass_on_device(self, anchor: memoryview, message: bytes) -> Any:
+        return self._call("pass_on_device", message, anchor=anchor)
 
     def _for_new_run(self, mode: str, has_fragments: bool) -> Any:
         return self._call("_for_new_run", mode, has_fragments)
@@ -101,10 +101,10 @@ class Relay:
         with self._model._bus.training(self._model.devices):
             return self._call(method, *arguments)
 
-    def _call(self, method: str, *arguments: object) -> Any:
+    def _call(self, method: str, *arguments: object, **of_rank_0: object) -> Any:
         try:
             self._ranks.announce(method, *arguments)
-            return getattr(self._model, method)(*arguments)
+            return getattr(self._model, method)(*arguments, **of_rank_0)
         except BaseException:
             # The Trainer carries on to the end of its call, and would send half-gathered values.
             self._has_failed = True

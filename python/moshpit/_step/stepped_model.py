@@ -1,9 +1,8 @@
 """The TorchModel inside an Optimizer: it follows a schedule, clips, and may span several ranks."""
 
-import functools
 import math
 from collections.abc import Iterable
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, Callable, NamedTuple, Optional, Union
 
 import torch
 from torch import Tensor
@@ -15,13 +14,14 @@ from moshpit import Error, RunPlan
 from moshpit._base.arguments import positive_number
 from moshpit._base.log import logger
 from moshpit._state import device_packer
-from moshpit._state.device_pass import Weights
+from moshpit._state.device_cache import DeviceCache
+from moshpit._state.device_weights import ModelWeights
 from moshpit._state.frozen import sample_of
 from moshpit._state.layout import Entry
 from moshpit._state.optimizer_list import members_of, stepped_by
 from moshpit._state.optimizer_state import is_a, settings_of
 from moshpit._state.shards import gathered, is_sharded
-from moshpit._state.tensors import Vector, locations_of, release_pages
+from moshpit._state.tensors import Vector, locations_of
 from moshpit._step.clipping import Clipper, Gradients
 from moshpit._step.closure import Closure
 from moshpit._step.edits import EditWatch
@@ -41,16 +41,19 @@ class SteppedOptions(NamedTuple):
     remembers: Callable[[], bool]  # any object of the script
     roll_back_loop: Callable[[Optional[bytes]], None]
     parts_of_batch: Callable[[], int] = lambda: 1
+    gpu_cache: str = "auto"
 
 
 class SteppedModel(TorchModel):
     _gets_closure = True
 
-    def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions) -> None:
+    def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions,
+                 ranks: Ranks) -> None:
         super().__init__(module, optimizer, options.average_moments,
                          also_average=options.also_average)
         self.loop_state, self.remembers = options.loop_state, options.remembers
         self._roll_back_loop = options.roll_back_loop
+        self._ranks, self._gpu_cache = ranks, options.gpu_cache
         self.warm_up = WarmUp(optimizer)
         self.is_whole = True  # each rank holds all values
         self._is_in_place = False  # see locate_parameters()
@@ -175,31 +178,26 @@ class SteppedModel(TorchModel):
         size = self.parameters.size
         self._packs_on_device = self._is_on_device and size >= device_packer.LEAST_PARAMETERS
         device = next(iter(self._parameters().values())).device
-        self._packer = device_packer.DevicePacker(device, size, self._sum_of_ranks)
-
-    def _sum_of_ranks(self, number: float) -> float:
-        return number
+        cache = DeviceCache(device, 4 * size // self._ranks.count, self._gpu_cache)
+        self._packer = device_packer.DevicePacker(device, size, self._ranks, self._bus, cache)
 
     @torch.no_grad()
     def prepare_packer(self, is_trusted: bool) -> bool:
         self._trained = self._parameters()
         self._look_for_unsent_changes()
         self._bus.wait()
-        return self._packer.prepare(is_trusted, self._trained.values())
+        return self._packer.prepare(is_trusted, self._trained.values(), self._steps)
 
-    def load_anchor(self, part: range, message: bytes) -> None:
-        flat = self._vectors["parameters"].flat
-        self._packer.load(part, message,
-                          lambda values: self._copier.shared(flat[values.start:values.stop]))
-        self._parts.forget()
-        release_pages(flat)
+    def describe_fragment(self, begin: int, message: bytes) -> None:
+        self._packer.describe(begin, message)
 
     @torch.no_grad()
-    def pass_on_device(self, part: range, message: bytes) -> bytes:
+    def pass_on_device(self, message: bytes, anchor: Union[memoryview, bytes] = b"") -> bytes:
         vector = self._vectors["parameters"]
-        weights = Weights(functools.partial(self._parts.gather, vector, self._parameters()),
-                          functools.partial(self._parts.scatter, vector, self._unique()))
-        return self._packer.make_pass(part, message, weights, self._copier.holds_values)
+        self._parts.forget()
+        vector.release_all_but(())  # of a pass on the CPU
+        weights = ModelWeights(self._parts, vector, self._parameters(), self._unique())
+        return self._packer.make_pass(message, weights, anchor)
 
 
 class RankedModel(SteppedModel):
@@ -213,10 +211,9 @@ class RankedModel(SteppedModel):
     def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions,
                  ranks: Ranks) -> None:
         _refuse_other_sharding([*module.modules(), *members_of(optimizer)])
-        self._ranks = ranks
         self._sharded = [one for one in module.modules() if is_a(one, "FSDPModule")]
         self._reshard()
-        super().__init__(module, optimizer, options)
+        super().__init__(module, optimizer, options, ranks)
         self._copier.holds_values, self._copier.share = ranks.index == 0, ranks.share
         self._parts.moves_state = False
         self.is_whole = not any(map(is_sharded, module.parameters()))
@@ -240,9 +237,6 @@ class RankedModel(SteppedModel):
         if part in ("statistics", "attachments", "own_memory"):
             self._ranks.share(torch.from_numpy(getattr(self, part)))
         super().store(part)
-
-    def _sum_of_ranks(self, number: float) -> float:
-        return self._ranks.sum(number)[0]
 
     def _frozen_values(self) -> dict[str, Tensor]:
         return self._frozen_samples

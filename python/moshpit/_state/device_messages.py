@@ -1,0 +1,84 @@
+"""The messages of a device's passes, as NumPy arrays. src/auto/device_messages.hpp defines them."""
+
+from collections.abc import Iterable
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from moshpit._state.device_drift import DriftOrder
+from moshpit._state.device_slab import BLOCK, LANES, ROW_BYTES, SlabShape
+
+TRIAL, FRAGMENT, CACHED = range(3)  # as PassTarget
+APPLY, MEASURE, PACK = range(3)  # as PassOrder::Kind
+SUMS = 1 + 2 * LANES**2  # of an answer: the squares, and two sketches
+WORD = 8  # bytes, to which each array is padded
+
+Array = NDArray[Any]
+
+
+def arrays_in(message: bytes) -> list[Array]:
+    arrays, data, begin = [], np.frombuffer(message, np.uint8), WORD
+    while begin <= len(message):
+        size = int.from_bytes(message[begin - WORD:begin], "little")
+        arrays.append(data[begin:begin + size])
+        begin += size + -size % WORD + WORD
+    return arrays
+
+
+class Packed:
+    """A RowsToUnpack."""
+
+    def __init__(self, flips: Array, scales: Array, negative: Array, masked: Array,
+                 zeros: Array) -> None:
+        self._flips, self._scales = flips_in(flips), scales.view(np.float32)[:, None]
+        self._negative, self._zeros = (one.reshape(-1, ROW_BYTES) for one in (negative, zeros))
+        self._masked = masked.view(np.int64)
+
+    def of(self, slab: SlabShape) -> list[Array]:
+        first, last = self._masked.searchsorted([slab.rows.start, slab.rows.stop])
+        return [self._flips[slab.chunks], self._scales[slab.rows], self._negative[slab.rows],
+                self._masked[first:last] - slab.rows.start, self._zeros[first:last]]
+
+
+class PassMessage:
+    def __init__(self, message: bytes) -> None:
+        numbers, flips, *arrays = arrays_in(message)
+        target, begin, kind, means, taken, *factors = numbers.view(np.float64).tolist()
+        self.target, self.begin, self.kind = int(target), int(begin), int(kind)
+        self.mean_pull, self.beyond, self.beyond_per_share = factors[:3]
+        self.drift = DriftOrder(*factors[3:])
+        self.flips = flips_in(flips)
+        given = (Packed(*arrays[i:i + 5]) for i in range(0, len(arrays), 5))
+        self.means = [next(given) for _ in range(int(means))]
+        self.taken = [next(given) for _ in range(int(taken))]
+        self.under_way = list(given)
+
+    @property
+    def reads_anchor(self) -> bool:
+        return self.kind != APPLY or bool(self.means and self.taken and self.mean_pull)
+
+
+class PackedSlab(NamedTuple):
+    rows: slice
+    magnitudes: Array
+    bits: Array  # which values are negative, and which are zero
+
+
+class Answer(NamedTuple):
+    """What one rank has found."""
+
+    sums: Array
+    slabs: list[PackedSlab]
+
+
+def joined(answers: Iterable[Answer]) -> bytes:
+    all_sums, of_ranks = zip(*answers)
+    slabs = sorted((one for own in of_ranks for one in own), key=lambda one: one.rows.start)
+    parts = [np.sum(all_sums, 0), *(one.magnitudes for one in slabs)]
+    parts += [one.bits[which] for which in range(2) for one in slabs]
+    return b"".join(parts)
+
+
+def flips_in(array: Array) -> Array:
+    return array.view(np.int8).reshape(-1, BLOCK)

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""What auto mode takes of a device's memory.
+
+  MOSHPIT_TEST_DEVICE=fake PYTHONPATH=build/release/python python/test/device_memory_test.py
+"""
+
+import struct
+import time
+import types
+import unittest
+from unittest import mock
+
+import moshpit
+import numpy as np
+import torch
+from allocations import Allocations
+from device_packing_test import counted_passes
+from devices import DEVICE, counts_traffic
+from moshpit._state import device_cache, device_messages, device_packer, second_moments
+from optimizer_runs import OptimizerRuns
+from peer_threads import join
+from torch import nn
+
+WIDTH, LAYERS, STEPS = 256, 10, 16
+BILLION, FRAGMENTS, CHUNK_ROWS = 10**9, 16, 128
+
+
+@counts_traffic
+class FullCard(OptimizerRuns):
+    parent_leaves_device_alone = True
+
+    @staticmethod
+    def train(device, limit, run=None):
+        """A late batch is the longest. Returns the peak, and the means that the device applied."""
+        card = Allocations(DEVICE, limit)
+        reports = mock.patch.multiple(torch.fake, create=True, **card.reports())
+        with card, reports, counted_passes() as passes:
+            model = nn.Sequential(*(nn.Linear(WIDTH, WIDTH) for _ in range(LAYERS))).to(device)
+            optimizer = torch.optim.AdamW(model.parameters(), fused=True)
+            if run:
+                optimizer = join(model, optimizer, run=run, min_peers=2, mode="auto", overlap=2)
+            for step in range(STEPS if device == DEVICE else 1000):
+                rows = 2048 if (device, step) == (DEVICE, STEPS - 1) else 8
+                model(torch.randn(rows, WIDTH).to(device)).square().mean().backward()
+                optimizer.step()
+                optimizer.zero_grad()
+                time.sleep(0.02)
+        return card.peak, sum(means for _, means in passes)
+
+    def test_a_script_that_fits_alone_fits_in_a_run(self):
+        peak, _ = self.fork(self.train, DEVICE, 2**40).result()
+        folder = self.folder()
+        self.fork(self.train, "cpu", 0, folder)
+        _, means = self.fork(self.train, DEVICE, 1.01 * peak, folder).result()
+        self.assertGreater(means, 0)
+
+
+class Cache(OptimizerRuns):
+    def kept(self, switch, looks, least_of_ranks=int):
+        """Each look has the steps, the peak on a card of 100, and whether there is a drift."""
+        cache, found = device_cache.DeviceCache(torch.device("meta"), 10, switch), []
+        for steps, peak, has_drift in looks:
+            backend = types.SimpleNamespace(mem_get_info=lambda _: (70, 100),
+                                            memory_reserved=lambda _: 30,
+                                            max_memory_allocated=lambda _, peak=peak: peak)
+            with mock.patch.object(torch, "meta", backend, create=True):
+                cache.look(steps, has_drift, least_of_ranks)
+            found.append(cache.keeps_anchors + cache.keeps_drift)
+        return found
+
+    def test_it_is_filled_late_and_only_with_ample_room(self):
+        self.assertEqual(self.kept("auto", [(2, 10, False), (40, 10, False)]), [0, 1])
+        self.assertEqual(self.kept("auto", [(40, 81, False)]), [0])
+
+    def test_it_is_freed_when_the_peak_comes_near_and_stays_so(self):
+        peaks = [80, 90, 96, 10]
+        self.assertEqual(self.kept("auto", [(40, one, False) for one in peaks]), [1, 1, 0, 0])
+
+    def test_a_drift_needs_room_of_its_own(self):
+        self.assertEqual(self.kept("auto", [(40, 75, True), (41, 85, True)]), [1, 1])
+        self.assertEqual(self.kept("auto", [(40, 60, True), (41, 70, True)]), [1, 2])
+
+    def test_the_fullest_rank_decides(self):
+        self.assertEqual(self.kept("auto", [(40, 10, False)], lambda own: min(own, 0)), [0])
+
+    def test_the_switch_overrules_it(self):
+        self.assertEqual(self.kept("on", [(1, 99, False)]), [1])
+        self.assertEqual(self.kept("off", [(40, 1, False)]), [0])
+
+    def test_a_wrong_switch_is_named(self):
+        model = nn.Linear(1, 1)
+        with self.assertRaisesRegex(moshpit.Error, "`gpu_cache` must be on, off or auto"):
+            join(model, torch.optim.SGD(model.parameters()), gpu_cache="sometimes")
+
+
+def message_of(*arrays):
+    return b"".join(struct.pack("Q", one.nbytes) + one.tobytes() + bytes(-one.nbytes % 8)
+                    for one in arrays)
+
+
+class Billion(unittest.TestCase):
+    """Rank 0 makes the passes over one fragment, on meta tensors."""
+
+    def counted(self, ranks, switch):
+        """Returns the bytes that stay, and those that a pass adds."""
+        rows = BILLION // FRAGMENTS // 128
+        numbers = np.arange(rows)
+        codes = ((numbers % CHUNK_ROWS == 0) << 9 | (numbers % 4 == 0) << 10).astype(np.int16)
+        flips, none = np.ones((rows // CHUNK_ROWS + 1, 128), np.int8), np.zeros(0)
+        work = [flips, np.ones(rows, np.float32), np.zeros((rows, 16), np.uint8), none, none]
+        order = [device_messages.CACHED, 0, device_messages.PACK, 2, 2, 0.5, 0, 0, 0, 0, 0]
+        message = message_of(np.array(order, np.float64), flips, *work * 5)
+
+        device, bus = torch.device("meta"), mock.NonCallableMock(["upload", "read", "send", "wait"])
+        bus.upload = bus.read = lambda *_: None  # a mock would keep the tensors
+        team = types.SimpleNamespace(index=0, count=ranks, gather=lambda own: [own],
+                                     collect=lambda own: [own], add_on_devices=torch.clone)
+        weights = types.SimpleNamespace(is_sharded=ranks > 1, read=bus.read, write=bus.read)
+        cache = device_cache.DeviceCache(device, 4 * BILLION // ranks, switch)
+        packer = device_packer.DevicePacker(device, BILLION, team, bus, cache)
+        cache.look(1, False, int)
+        packer.describe(0, message_of(np.full(rows, 128, np.uint8), codes, none))
+        with Allocations(device) as card:
+            for _ in range(2):
+                self.assertTrue(packer.make_pass(message, weights, b""))
+        return FRAGMENTS * card.used, card.peak - card.used
+
+    def test_without_the_cache_nothing_stays_and_a_pass_takes_half_a_gigabyte(self):
+        kept, passing = self.counted(1, "off")
+        self.assertEqual(kept, 0)
+        self.assertLess(passing, 0.5e9)
+
+    def test_with_it_all_ranks_together_take_four_and_a_half_bytes_a_parameter(self):
+        for ranks in (1, 2, 8):
+            kept, passing = self.counted(ranks, "on")
+            self.assertGreater(ranks * kept, 3.9 * BILLION)
+            self.assertLess(ranks * (kept + passing), 4.5 * BILLION)
+
+    def test_a_matrix_of_second_moments_moves_in_few_launches(self):
+        state = {"exp_avg": torch.empty(8192, 2048, device="meta"), "step": 9}
+        moment = second_moments._Moment(state["exp_avg"].clone(), state, {"betas": (0.9, 0.99)})
+        with Allocations("meta") as card:
+            moment.move_to(moment.summary().repeat(2))
+        self.assertLess(card.launches, 70)
+
+
+if __name__ == "__main__":
+    unittest.main()
