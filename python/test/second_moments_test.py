@@ -134,7 +134,8 @@ class Summary(OptimizerRuns):
     def test_write_scales_rows_and_columns_to_the_mean(self):
         cases = [(torch.float32, 2**20), (torch.float32, 5), (torch.bfloat16, 30)]
         for (dtype, block), dim in itertools.product(cases, (0, 1)):
-            with self.subTest(block=block), mock.patch.object(second_moments, "_BLOCK", block):
+            with self.subTest(block=block), mock.patch.multiple(second_moments, _BLOCK=block,
+                                                                _BLOCK_ON_DEVICE=block):
                 module = module_of({"kernel": (64, 16, 2, 2)}, dtype=dtype)
                 model = peer(steps=30, module=module.to(memory_format=torch.channels_last))
                 (wanted,) = moments(model)

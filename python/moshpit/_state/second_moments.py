@@ -24,12 +24,13 @@ from torch import Tensor
 from moshpit._state.bus import Bus
 from moshpit._state.layout import Entry
 from moshpit._state.optimizer_state import WrappedOptimizer
-from moshpit._state.shards import gathered, is_sharded, local_part
+from moshpit._state.shards import gathered, local_part, own_rows, sum_of_shards
 from moshpit._state.tensors import assign, is_dense, is_on_host, is_plain
 
 _Number = Union[float, Tensor]  # a tensor if reading it would wait for a device
 
-_BLOCK = 2**20  # values that are worked on at a time, which bounds the temporary memory
+# Values that are worked on at a time. That bounds the temporary memory, and costs a GPU launches.
+_BLOCK, _BLOCK_ON_DEVICE = 2**20, 2**24
 _LONG_SUMMARY = 2**16  # values of one tensor
 _CREATED_AT_ONCE = 2**24  # values whose state one step creates; it needs gradients for them
 # In learning rates. The mean lacks the gradients since the read, but the first moment has them, so
@@ -110,47 +111,49 @@ class SecondMoments:
 
 
 class _Moment(NamedTuple):
-    """The second moments of one parameter."""
+    """The second moments of one parameter. Each rank works on its own rows."""
 
     values: Tensor
     state: dict[str, Any]
     group: dict[str, Any]
 
     def summary(self) -> Tensor:
-        whole = gathered(self.values)
-        if whole.dim() < 2:
-            return _widened(whole).reshape(-1) / self._correction(1)
-        means = []
-        columns: Any = 0
-        for block in map(_widened, _blocks_of(whole)):
-            means.append(_row_means(block).reshape(-1))
-            columns = columns + block.sum(0)
-        if len(whole) > 1:
-            means.append(columns.reshape(-1) / len(whole))
-        return torch.cat(means) / self._correction(1)
+        own, rows = _own_part(self.values)
+        count = len(self.values) if self.values.dim() else 1
+        parts = [_widened(own).reshape(-1)] if own.dim() < 2 else []
+        columns = None
+        for block in map(_widened, () if parts else _blocks_of(own)):
+            parts.append(_row_means(block).reshape(-1))
+            columns = block.sum(0) if columns is None else columns.add_(block.sum(0))
+        if len(rows) < count:
+            parts = [parts[0].new_zeros(rows.start), *parts, parts[0].new_zeros(count - rows.stop)]
+        if columns is not None and count > 1:
+            parts.append(columns.reshape(-1).div_(count))
+        summary = torch.cat(parts).div_(self._correction(1))
+        return summary if own_rows(self.values) is None else sum_of_shards(self.values, summary)
 
     def move_to(self, summaries: Tensor) -> None:
         """`summaries` are the mean, and after it what this peer gave to it, if anything."""
         self._count_a_step()
-        whole = gathered(self.values)
         now = self.summary()
+        own, rows = _own_part(self.values)
         mean, *given = summaries.to(now).split(len(now))
-        moved = _moved_blocks(whole, torch.stack([now, given[0] if given else now, mean]),
-                              self._correction(1))
-        for block, new, floor in zip(_blocks_of(whole), moved, self._floors(whole)):
+        moved = _moved_blocks(own, rows, torch.stack([now, given[0] if given else now, mean]),
+                              self.values.shape, self._correction(1))
+        for block, new, floor in zip(_blocks_of(own), moved, self._floors(own)):
             rounded = new.clamp_(min=floor).to(block.dtype)
-            block.copy_(torch.where(rounded < math.inf, rounded, block))
-        if is_sharded(self.values):
-            assign(self.values, whole)
+            torch.where(rounded < math.inf, rounded, block, out=block)
+        if own_rows(self.values) is None:
+            assign(self.values, own)
 
-    def _floors(self, whole: Tensor) -> Iterator[Tensor]:
+    def _floors(self, own: Tensor) -> Iterator[Tensor]:
         """For each block, how low it may get before the first moment makes too long a step."""
         first = self.state.get("exp_avg")
         if not ("betas" in self.group and _is_usable(first, self.values)):
-            yield from (whole.new_zeros(()) for _ in _blocks_of(whole))
+            yield from (own.new_zeros(()) for _ in _blocks_of(own))
             return
         scale = self._correction(1) / (_LONGEST_STEP * self._correction(0))**2
-        for block, firsts in zip(_blocks_of(whole), _blocks_of(gathered(first))):
+        for block, firsts in zip(_blocks_of(own), _blocks_of(_own_part(first)[0])):
             yield _widened(firsts).square().mul_(scale).clamp_(max=block)
 
     def _correction(self, which: int) -> _Number:
@@ -182,21 +185,29 @@ class _Moment(NamedTuple):
         return self.group, "k" if "train_mode" in self.group else "step"
 
 
-def _moved_blocks(whole: Tensor, summaries: Tensor, correction: _Number) -> Iterator[Tensor]:
+def _own_part(tensor: Any) -> tuple[Tensor, range]:
+    """Returns this rank's rows and their numbers; all, if the tensor is cut in another way."""
+    rows = own_rows(tensor)
+    return (gathered(tensor), range(len(tensor))) if rows is None else (local_part(tensor), rows)
+
+
+def _moved_blocks(own: Tensor, rows: range, summaries: Tensor, shape: tuple[int, ...],
+                  correction: _Number) -> Iterator[Tensor]:
     """`summaries` has three rows: this peer's present one, the one that it gave, and the mean."""
-    shape = whole.shape if whole.dim() else (1,)
-    rows, columns = summaries[:, :shape[0]], summaries[:, shape[0]:]
+    columns = summaries[:, shape[0] if shape else 1:]
     column_factors: _Number = 1.0
     pattern = summaries.new_ones(()) * correction
     if columns.numel():
         now, given, mean = columns.view(3, *shape[1:])
-        pattern = mean / mean.mean() * correction
-        column_factors = _factors(now, given, mean / mean.mean() * given.mean())
-    blocks = _blocks_of(whole)
-    by_row = rows.view(3, -1, *[1] * (len(shape) - 1)).split(len(blocks[0]), 1)
-    for block, (now, given, mean) in zip(blocks, by_row):
-        scaled = (_widened(block) * _factors(now, given, mean)).mul_(column_factors)
-        yield scaled.addcmul_(mean.masked_fill(now > 0, 0), pattern)  # for rows of zeros
+        proportions = mean / mean.mean()
+        pattern = proportions * correction
+        column_factors = _factors(now, given, proportions * given.mean())
+    now, given, mean = summaries[:, rows.start:rows.stop].view(3, len(rows), *[1] * (own.dim() - 1))
+    blocks = _blocks_of(own)
+    by_row = (one.split_with_sizes([len(block) for block in blocks])
+              for one in (_factors(now, given, mean), mean.masked_fill(now > 0, 0)))
+    for block, factors, for_zeros in zip(blocks, *by_row):
+        yield (_widened(block) * factors).mul_(column_factors).addcmul_(for_zeros, pattern)
 
 
 def _factors(now: Tensor, given: Tensor, mean: Tensor) -> Tensor:
@@ -213,7 +224,8 @@ def _row_means(block: Tensor) -> Tensor:
 def _blocks_of(tensor: Tensor) -> tuple[Tensor, ...]:
     """Returns views of whole rows. Flattening would copy a channels_last tensor."""
     rows = tensor if tensor.dim() else tensor.unsqueeze(0)
-    return tuple(rows.split(max(_BLOCK // math.prod(rows.shape[1:]), 1)))
+    size = _BLOCK if is_on_host(tensor) else _BLOCK_ON_DEVICE
+    return tuple(rows.split(max(size // math.prod(rows.shape[1:]), 1)))
 
 
 def _widened(tensor: Tensor) -> Tensor:
