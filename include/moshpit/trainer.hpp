@@ -94,7 +94,7 @@ class Trainer {
 
   // The run's model, to validate or save: the parameters that all peers share, in consecutive
   // parts. They are immutable, and no copy is made. Empty if this peer has only the model's own
-  // weights: while it is alone, and outside auto mode.
+  // weights: while it is alone, and outside auto mode. A forked child must not read them.
   std::vector<Values> shared_weights() const;
 
   Trainer(Trainer&&) noexcept;

@@ -20,6 +20,7 @@ Replica::Replica(const RunPlan& plan, const FragmentShapes& shapes, std::vector<
                  std::uint64_t step)
     : plan_(plan), shapes_(shapes), steps_begun_(step) {
   for (Values& anchor : anchors) {
+    SharedDraft::hide_from_forks(anchor);
     const Sketch sketch = sketch_of(anchor);
     parts_.push_back({std::move(anchor), sketch});
     parts_.back().lineage.note_replica(sketch);
@@ -37,6 +38,7 @@ Values Replica::take_spare(std::size_t size) {
 }
 
 void Replica::keep(Part& part, Values anchor, const Sketch& sketch) {
+  SharedDraft::hide_from_forks(anchor);
   spares_.push_back(std::exchange(part.anchor, std::move(anchor)));
   if (spares_.size() > most_spare_anchors) spares_.pop_front();
   part.sketch = sketch;
@@ -68,6 +70,7 @@ void Replica::add_mean(std::uint32_t fragment, const Packed& mean) {
 
 void Replica::advance_to(std::uint32_t fragment, Values anchor) {
   spares_.clear();
+  SharedDraft::hide_from_forks(anchor);
   parts_[fragment].sketch = sketch_of(anchor);
   parts_[fragment].anchor = std::move(anchor);
 }

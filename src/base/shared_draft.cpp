@@ -2,26 +2,35 @@
 
 #include <cstring>
 #include <sys/mman.h>
+#include <unistd.h>
 
 namespace moshpit {
 namespace {
 
 constexpr std::size_t huge_page = std::size_t{2} << 20;
 
-// Fresh memory then takes 512 times fewer page faults. The system is free to ignore this.
-void ask_for_huge_pages(void* memory, std::size_t bytes) {
-  if (std::align(huge_page, huge_page, memory, bytes) == nullptr) return;
-  madvise(memory, bytes - bytes % huge_page, MADV_HUGEPAGE);
+// For the whole pages among these values. The system is free to ignore it.
+void advise(float* values, std::size_t size, std::size_t page, int advice) {
+  void* memory = values;
+  std::size_t bytes = size * sizeof(float);
+  if (std::align(page, page, memory, bytes) == nullptr) return;
+  madvise(memory, bytes - bytes % page, advice);
 }
+
+std::size_t small_page() { return static_cast<std::size_t>(sysconf(_SC_PAGESIZE)); }
 
 // Owns a draft's memory. It has room for one more value, so that it can serve all fragments of a
 // model, whose lengths differ by one.
 struct Allocation {
-  const float* begin;
+  float* begin;
   std::size_t size;
+  bool is_hidden = false;  // from forks
 
   bool fits(std::size_t wanted) const { return wanted + 1 >= size && wanted <= size + 1; }
-  void operator()(float* memory) const { std::allocator<float>().deallocate(memory, size + 1); }
+  void operator()(float* memory) const {
+    if (is_hidden) advise(memory, size, small_page(), MADV_KEEPONFORK);  // for its next owner
+    std::allocator<float>().deallocate(memory, size + 1);
+  }
 };
 
 }  // namespace
@@ -29,7 +38,14 @@ struct Allocation {
 SharedDraft::SharedDraft(std::size_t size) : size_(size) {
   float* const memory = std::allocator<float>().allocate(size + 1);
   memory_.reset(memory, Allocation{memory, size});
-  ask_for_huge_pages(memory_.get(), size * sizeof(float));
+  advise(memory, size, huge_page, MADV_HUGEPAGE);  // which take 512 times fewer page faults
+}
+
+void SharedDraft::hide_from_forks(const Values& values) {
+  auto* const allocation = std::get_deleter<Allocation>(values.memory_);
+  if (!allocation || allocation->is_hidden || allocation->size * sizeof(float) < huge_page) return;
+  allocation->is_hidden = true;
+  advise(allocation->begin, allocation->size, small_page(), MADV_WIPEONFORK);
 }
 
 SharedDraft::SharedDraft(std::size_t size, Values spare) {

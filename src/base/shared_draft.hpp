@@ -30,6 +30,9 @@ class SharedDraft {
 
   // Whether their memory could serve again: there is some, and nobody else holds it.
   static bool is_free(const Values& values) { return values.memory_.use_count() == 1; }
+  // A forked child, such as a DataLoader's worker, would keep every page that is later rewritten or
+  // freed. It gets zeros instead, if the values are large and were made as a draft.
+  static void hide_from_forks(const Values& values);
 
   std::size_t size() const { return size_; }
   std::span<float> part(std::size_t first, std::size_t count) const {
