@@ -198,9 +198,9 @@ void Peer::Door::hash_and_offer(RunState state, const std::stop_token& stop) {
   if (plan_.elements >= SpillFile::smallest_state) spill_outdated_states(stop);
 }
 
-// A download can last for many steps, in which training replaces all that it reads.
+// A download or an outage can last for many steps, in which training replaces all anchors.
 void Peer::Door::spill_outdated_states(const std::stop_token& stop) {
-  auto parts = call([](Participant& participant) { return participant.donor().outdated_parts(); });
+  auto parts = call([](Participant& participant) { return participant.outdated_parts(); });
   for (Values& one : parts) {
     const Values part = std::move(one);  // is freed here, and not on the loop's thread
     const auto copy =

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.hpp"
+#include "base/spill_file.hpp"
 #include "base/tensor_starts.hpp"
 #include "peer/step_runner.hpp"
 #include "replica/attendance_driver.hpp"
@@ -78,6 +79,16 @@ void Participant::become_member(RunPlan plan) {
 void Participant::lend_anchors() {
   donor_.lend([this](const PeerId& peer) { attendance_->history().lend_to(peer); },
               [this] { return plan_->steps == 0 || averager_->newest_step() < plan_->steps; });
+}
+
+std::vector<Values> Participant::outdated_parts() {
+  std::vector<Values> parts = donor_.outdated_parts();
+  if (!attendance_) return parts;
+  for (Values& anchor : attendance_->history().seldom_needed()) {
+    const bool is_listed = std::ranges::count(parts, anchor.data(), &Values::data) > 0;
+    if (!is_listed && !SpillFile::holds(anchor)) parts.push_back(std::move(anchor));
+  }
+  return parts;
 }
 
 void Participant::replace_outdated(const Values& part, const Values& copy) {
@@ -157,6 +168,7 @@ Donor::Leftovers Participant::defer_state(RunState state,
                                           std::function<void(const RunState&)> hash) {
   note_replica(state);
   Donor::Leftovers leftovers = donor_.defer(std::move(state), std::move(hash));
+  leftovers.has_outdated_parts = leftovers.has_outdated_parts || !outdated_parts().empty();
   if (progress_) progress_->note_state(donor_.newest());
   return leftovers;
 }

@@ -73,6 +73,8 @@ class Participant {
   std::size_t states_offered() const { return donor_.states(); }
   Donor& donor() { return donor_; }
   // As Donor::replace(), also in the anchors that are kept for late peers.
+  // What only late and missing peers need, and still lies in main memory.
+  std::vector<Values> outdated_parts();
   void replace_outdated(const Values& part, const Values& copy);
   bool serves_late_peer() const;
   // As AttendanceDriver::join() and note(). They do nothing outside auto mode.

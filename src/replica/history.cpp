@@ -16,6 +16,8 @@ constexpr std::size_t affordable_log = std::size_t{32} << 20;  // bytes
 constexpr std::size_t most_results = 1024;
 // A base costs a copy of the parameters, so it goes when hardly any log reaches back to it.
 constexpr std::uint64_t steps_of_a_base = 256;
+// Two periods of a small model, and half a period of a large one.
+constexpr std::uint64_t steps_until_seldom_needed = 8;
 
 }  // namespace
 
@@ -33,6 +35,19 @@ void History::note(RunState replica, std::optional<std::uint64_t> unproven_from)
   if (!has_replica()) forget_results_until(replica.step);
   replica_ = std::move(replica);
   fingerprints_[replica_.step] = fingerprints_of(replica_);
+}
+
+std::vector<Values> History::seldom_needed() const {
+  std::vector<Values> anchors;
+  const auto add = [&](const Values& anchor, std::uint64_t step) {
+    const bool is_present = std::ranges::count(replica_.more, anchor.data(), &Values::data) > 0;
+    if (!is_present && replica_.step >= step + steps_until_seldom_needed) anchors.push_back(anchor);
+  };
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
+    if (i < base_.more.size()) add(base_.more[i], base_.step);
+    for (const Kept& one : parts_[i].kept) add(one.anchor.values, one.anchor.step);
+  }
+  return anchors;
 }
 
 void History::replace(const Values& anchor, const Values& copy) {

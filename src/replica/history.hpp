@@ -46,6 +46,8 @@ class History {
   void set_base(RunState base) { base_ = std::move(base); }
   // The follower's anchors, by piece. An empty piece stands for zeros.
   std::vector<Values>& mirror() { return mirror_; }
+  // Former anchors that are kept for longer than a healthy group needs them. They may repeat.
+  std::vector<Values> seldom_needed() const;
   // An anchor has been moved to a file.
   void replace(const Values& anchor, const Values& copy);
 

@@ -73,6 +73,22 @@ TEST_F(HistoryTest, AStepWithoutARecentMemberMayHaveGoneOtherwiseThere) {
   EXPECT_LT(spoilt, 10U) << "or the others would keep an anchor more for all of an outage";
 }
 
+TEST_F(HistoryTest, OnlyTheAnchorsOfAMissingPeerAreSeldomNeeded) {
+  const auto seldom_needed = [&] {
+    anchors.note(
+        {.step = step, .values = {}, .more = {Values{1}, Values{2}}, .work_by_fragment = {1}},
+        std::nullopt);
+    return anchors.seldom_needed().size();
+  };
+  for (int i = 0; i < 20; ++i) healthy_step();
+  EXPECT_EQ(seldom_needed(), 0U);
+  links.silent = {other};
+  steps_alone(3);
+  EXPECT_EQ(seldom_needed(), 0U);
+  steps_alone(6);
+  EXPECT_EQ(seldom_needed(), 2U);
+}
+
 TEST_F(HistoryTest, AKilledPeerIsSoonForgotten) {
   healthy_step();
   steps_alone(20);
