@@ -361,9 +361,10 @@ class Membership:
         try:
             return _describe_final_model(self.trainer.finish())
         except Error as error:
-            if not (self._folder and self._saver) or error.code != "unreachable":
+            if not self._folder or error.code != "unreachable":
                 raise
-            self._saver.wait()
+            if self._saver:
+                self._saver.wait()
             final = self._folder.final_checkpoint()
             if final is None:
                 raise
