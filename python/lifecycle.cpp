@@ -33,7 +33,7 @@ Checkpoint checkpoint_for(const std::optional<std::string>& invite,
   const auto parsed = invite ? std::optional(value_or_raise(Invite::parse(*invite))) : std::nullopt;
   auto loaded = value_or_raise([&] {
     const Unlocked others_run;
-    return checkpoint_to_continue(parsed, folder.value_or("").string());
+    return checkpoint_to_continue(parsed, folder.value_or("").string(), Loading::spilled);
   }());
   for (const std::string& sentence : loaded.skipped) {
     if (PyErr_WarnEx(PyExc_UserWarning, sentence.c_str(), 1) != 0) throw py::error_already_set();
@@ -41,11 +41,14 @@ Checkpoint checkpoint_for(const std::optional<std::string>& invite,
   return std::move(loaded.checkpoint);
 }
 
-// Views, which keep the checkpoint alive.
+// Views, which keep the checkpoint alive. Only those of resized() may be written.
 py::dict sections_of(const py::object& checkpoint) {
   py::dict sections;
-  for (const auto& [name, values] : checkpoint.cast<const Checkpoint&>().sections) {
-    sections[py::str(name)] = py::array_t<float>(std::ssize(values), values.data(), checkpoint);
+  const auto& own = checkpoint.cast<const Checkpoint&>();
+  for (const Checkpoint::Section& section : own.sections) {
+    const std::span<const float> values = own.values_of(section.name);
+    sections[py::str(section.name)] =
+        py::array_t<float>(std::ssize(values), values.data(), checkpoint);
   }
   return sections;
 }

@@ -203,9 +203,11 @@ Result<std::string> save_from(const std::filesystem::path& folder, PythonTrainer
 // trainer must outlive that, and without `copies` so must the sections.
 py::tuple take_checkpoint(PythonTrainer& self, bool copies,
                           const decltype(Checkpoint::notes)& notes,
-                          const std::map<std::string, py::array_t<float>>& sections) {
+                          const std::map<std::string, py::array_t<float>>& sections,
+                          bool has_only_weights) {
   const auto is_superseded = std::make_shared<std::atomic<bool>>(false);
-  CheckpointExtras extras{notes, {}, [is_superseded] { return is_superseded->load(); }};
+  CheckpointExtras extras{
+      notes, {}, [is_superseded] { return is_superseded->load(); }, has_only_weights};
   for (const auto& [name, values] : sections) {
     extras.sections.emplace_back(name,
                                  std::span(values.data(), static_cast<std::size_t>(values.size())));
@@ -221,7 +223,8 @@ py::tuple take_checkpoint(PythonTrainer& self, bool copies,
 }
 
 Checkpoint load_newest(const std::filesystem::path& folder) {
-  auto loaded = value_or_raise(load_newest_checkpoint(value_or_raise(typed_path(folder.string()))));
+  auto loaded = value_or_raise(
+      load_newest_checkpoint(value_or_raise(typed_path(folder.string())), Loading::spilled));
   for (const std::string& sentence : loaded.skipped) {
     if (PyErr_WarnEx(PyExc_UserWarning, sentence.c_str(), 1) != 0) throw py::error_already_set();
   }

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <utility>
@@ -37,9 +38,13 @@ struct Checkpoint {
   std::vector<Section> sections;  // at most 1,000, with names of at most 64 KiB
   // Names and values of whatever else the trainer wants back: at most 1,000, of 64 KiB each.
   std::vector<std::pair<std::string, std::string>> notes;
+  // With Loading::spilled, the values of large sections by name. Their own `values` are empty.
+  std::map<std::string, Values> spilled{};
 
   // Null if there is no section of that name.
   const Section* find(const std::string& name) const;
+  // Wherever they lie. Empty if there is no section of that name.
+  std::span<const float> values_of(const std::string& name) const;
   bool operator==(const Checkpoint&) const = default;
 };
 
@@ -63,6 +68,9 @@ struct CheckpointExtras {
   // True when a newer checkpoint is to follow at once. A save that is not half done then ends with
   // ErrorCode::cancelled. The thread that saves calls this.
   std::function<bool()> is_superseded = [] { return false; };
+  // Leaves out the optimizer state and unshared work, where the mode can resume without them. That
+  // is a quarter of the size with Adam, for a machine that may be killed soon.
+  bool has_only_weights = false;
 };
 
 // A checkpoint that has been taken and is not saved yet: Trainer::take_checkpoint().
@@ -78,9 +86,14 @@ struct LoadedCheckpoint {
   std::vector<std::string> skipped;  // warnings: corrupt newer files, and a divergence
 };
 
+// `spilled` puts large sections into temporary files, if there is room. Trainer::resume() then
+// reads them piece by piece, and needs no more main memory than a download.
+enum class Loading : std::uint8_t { in_memory, spilled };
+
 // The checkpoint of the greatest step in the folder that is whole or, if that one has diverged, the
 // last good one. ErrorCode::io if there is none, with what is wrong with those that are there.
 Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder);
+Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder, Loading loading);
 
 // One file. ErrorCode::io if it cannot be read, bad_data if it is not whole or no checkpoint.
 Result<Checkpoint> load_checkpoint(const std::string& file);

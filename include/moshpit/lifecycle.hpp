@@ -72,6 +72,8 @@ void mark_for_auto_mode(Invite& invite);
 // run's last, it first asks the meeting points for newer orders, which can take some seconds.
 Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& invite,
                                                 const std::string& folder);
+Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& invite,
+                                                const std::string& folder, Loading loading);
 
 // Pure. A stopped run may change everything but its model and its mode. Errors: incompatible, and
 // ErrorCause::checkpoint_ahead.

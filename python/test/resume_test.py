@@ -5,10 +5,15 @@ import itertools
 import logging
 import random
 import unittest
+from unittest import mock
 
 import moshpit
 import torch
+from moshpit._folder.checkpoints import Checkpoints
+from moshpit._moshpit import _sections
+from moshpit._run import saver
 from optimizer_runs import BATCH, OptimizerRuns, batch_of, small_model, step, weights
+from peer_threads import join
 from torch.optim.lr_scheduler import CosineAnnealingLR, ReduceLROnPlateau
 from torch.utils.data import DataLoader
 
@@ -81,6 +86,26 @@ class Stops(OptimizerRuns):
         self.assertAlmostEqual(float((train([1], **options)[1] - before).abs().max()), 0.001, 4)
 
 
+class KilledWhileSaving(OptimizerRuns):
+    def test_the_weights_are_safe_before_the_optimizer_state(self):
+        def write_once(checkpoints, taken, run, plain=Checkpoints.write):
+            if checkpoints.listed():
+                raise KeyboardInterrupt
+            plain(checkpoints, taken, run)
+
+        folder, model, resumed = self.folder(), small_model(), small_model()
+        optimizer = join(model, torch.optim.AdamW(model.parameters()), run=folder)
+        for number in range(5):
+            step(model, optimizer, batch_of(number))
+        with (mock.patch.object(saver, "_LARGE", 1), self.assertRaises(KeyboardInterrupt),
+              mock.patch.object(Checkpoints, "write", write_once)):
+            optimizer.close()
+        self.assertNotIn("optimizer", _sections(moshpit.load_newest_checkpoint(folder)))
+        with join(resumed, torch.optim.AdamW(resumed.parameters()), run=folder) as optimizer:
+            self.assertEqual(optimizer.steps_done, 5)
+            self.assert_close(weights(resumed), weights(model), 0)
+
+
 class Changes(OptimizerRuns):
     def test_a_finished_run_makes_the_steps_that_are_added(self):
         for plan, kind in itertools.product(PLANS, FOLDERS):
@@ -89,6 +114,16 @@ class Changes(OptimizerRuns):
                 made = [sorted({call[0] for call in train([None], steps=steps, **options)[0]})
                         for steps in (13, 5, 14, 30, 30)]
                 self.assertEqual(made, [list(range(13)), [], [13], list(range(14, 30)), []])
+
+    def test_a_machine_that_comes_as_the_last_one_leaves_gets_the_folders_model(self):
+        folder, model, late = self.folder(), small_model(), small_model()
+        with join(model, torch.optim.SGD(model.parameters()), run=folder, steps=3) as optimizer:
+            while not optimizer.finished:
+                step(model, optimizer, batch_of(0))
+        gone = moshpit.Error("unreachable", "The run ended without this peer.")
+        with mock.patch("moshpit._run.membership._describe_final_model", side_effect=gone):
+            join(late, torch.optim.SGD(late.parameters()), run=folder, steps=3).close()
+        self.assert_close(weights(late), weights(model), 0)
 
     def test_new_options_take_effect(self):
         outer, collective = {"mode": "outer", "period": 2}, PLANS[-1]

@@ -11,7 +11,9 @@
 
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "base/spill_file.hpp"
 #include "checkpoint/rollback_note.hpp"
+#include "checkpoint/section_reader.hpp"
 #include "wire/checkpoint_messages.hpp"
 #include "wire/plan_check.hpp"
 
@@ -201,7 +203,14 @@ const Checkpoint::Section* Checkpoint::find(const std::string& name) const {
   return section == sections.end() ? nullptr : &*section;
 }
 
-Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file) {
+std::span<const float> Checkpoint::values_of(const std::string& name) const {
+  const Section* const section = find(name);
+  if (section == nullptr) return {};
+  const auto in_file = spilled.find(name);
+  return in_file != spilled.end() ? std::span<const float>(in_file->second) : section->values;
+}
+
+Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file, Loading loading) {
   auto reader = files.open(file);
   if (!reader) return reader.error();
   auto beginning = read_beginning(**reader, file);
@@ -213,10 +222,20 @@ Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file) {
   Checkpoint checkpoint = std::move(beginning->header.checkpoint);
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     Checkpoint::Section& section = checkpoint.sections[i];
-    section.values.resize(static_cast<std::size_t>(wanted[i].elements));
-    const auto bytes = std::as_writable_bytes(std::span(section.values));
-    if (auto done = (*reader)->read(bytes); !done) return done.error();
-    if (sha256(bytes) != wanted[i].digest) {
+    const auto size = static_cast<std::size_t>(wanted[i].elements);
+    const bool is_unique =
+        std::ranges::count(checkpoint.sections, section.name, &Checkpoint::Section::name) == 1;
+    SectionReader values(**reader);
+    if (loading == Loading::spilled && size >= SpillFile::smallest_state && is_unique) {
+      auto in_file = values.spill(size);
+      if (!in_file) return read_checkpoint(files, file, Loading::in_memory);
+      checkpoint.spilled[section.name] = *std::move(in_file);
+    } else {
+      section.values = values.read(size);
+    }
+    const Result<Digest> digest = values.finish();
+    if (!digest) return digest.error();
+    if (*digest != wanted[i].digest) {
       return damaged(file, "'" + section.name + "' fails the checksum");
     }
   }
@@ -313,7 +332,7 @@ void CheckpointFolder::judge_version_1(std::span<StoredCheckpoint> stored, const
 bool CheckpointFolder::make_room(const std::vector<StoredCheckpoint>& stored,
                                  const std::set<std::uint64_t>& spared) {
   if (files_.remove(path(set_aside))) return true;
-  const auto newest = load_from(stored);
+  const auto newest = load_from(stored, Loading::in_memory);
   if (!newest) return false;
   const bool has_good = std::ranges::any_of(
       spared, [&](std::uint64_t step) { return read_checkpoint(files_, file_of(step)).ok(); });
@@ -396,21 +415,22 @@ Result<void> CheckpointFolder::remove_old(const Retention& retention, std::size_
   return {};
 }
 
-Result<LoadedCheckpoint> CheckpointFolder::load_newest() {
+Result<LoadedCheckpoint> CheckpointFolder::load_newest(Loading loading) {
   auto stored = survey(nullptr);
   if (!stored) return stored.error();
-  auto loaded = load_from(*stored);
+  auto loaded = load_from(*stored, loading);
   if (loaded) return loaded;
   // A diverged checkpoint is better than none.
   for (StoredCheckpoint& one : *stored) one.watch.reset();
-  auto any = load_from(*stored);
+  auto any = load_from(*stored, loading);
   if (any)
     any->skipped.push_back("Training has diverged in " + any->file +
                            ", but no earlier checkpoint is valid.");
   return any;
 }
 
-Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredCheckpoint>& stored) {
+Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredCheckpoint>& stored,
+                                                     Loading loading) {
   LoadedCheckpoint loaded;
   std::optional<std::uint64_t> last_good;
   ErrorCause cause = stored.empty() ? ErrorCause::no_checkpoint : ErrorCause::corrupt_checkpoints;
@@ -426,7 +446,7 @@ Result<LoadedCheckpoint> CheckpointFolder::load_from(const std::vector<StoredChe
         continue;
       }
     }
-    auto checkpoint = read_checkpoint(files_, file);
+    auto checkpoint = read_checkpoint(files_, file, loading);
     if (checkpoint) {
       loaded.checkpoint = *std::move(checkpoint);
       loaded.file = file;
@@ -455,8 +475,12 @@ Result<std::string> save_checkpoint(const std::string& folder, const Checkpoint&
 }
 
 Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder) {
+  return load_newest_checkpoint(folder, Loading::in_memory);
+}
+
+Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder, Loading loading) {
   SystemFiles files;
-  return CheckpointFolder(files, folder).load_newest();
+  return CheckpointFolder(files, folder).load_newest(loading);
 }
 
 Result<Checkpoint> load_checkpoint(const std::string& file) {

@@ -45,7 +45,7 @@ class CheckpointFolder {
   // Moves the checkpoints from before that rollback into a subfolder, which no save touches.
   Result<void> move_away_before(std::uint64_t rollback, const RunId& run);
 
-  Result<LoadedCheckpoint> load_newest();
+  Result<LoadedCheckpoint> load_newest(Loading loading = Loading::in_memory);
   // Empty unless the newest checkpoint has diverged.
   std::optional<Divergence> divergence();
 
@@ -54,7 +54,7 @@ class CheckpointFolder {
   // `next`: the checkpoint that is about to be saved, if any.
   Result<std::vector<StoredCheckpoint>> survey(const Checkpoint* next);
   void judge_version_1(std::span<StoredCheckpoint> stored, const Checkpoint* next);
-  Result<LoadedCheckpoint> load_from(const std::vector<StoredCheckpoint>& stored);
+  Result<LoadedCheckpoint> load_from(const std::vector<StoredCheckpoint>& stored, Loading loading);
   bool make_room(const std::vector<StoredCheckpoint>& stored,
                  const std::set<std::uint64_t>& spared);
   struct Attempt {
@@ -71,6 +71,7 @@ class CheckpointFolder {
   std::string folder_;
 };
 
-Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file);
+Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file,
+                                   Loading loading = Loading::in_memory);
 
 }  // namespace moshpit

@@ -32,6 +32,12 @@ ValueStream stream_of_copy(Values copy) {
   };
 }
 
+ValueStream stream_of_section(const Checkpoint& checkpoint, const Checkpoint::Section& section) {
+  const auto in_file = checkpoint.spilled.find(section.name);
+  return in_file == checkpoint.spilled.end() ? stream_of(section.values)
+                                             : stream_of_copy(in_file->second);
+}
+
 }  // namespace
 
 CheckpointSource source_of(const Checkpoint& checkpoint) {
@@ -40,10 +46,25 @@ CheckpointSource source_of(const Checkpoint& checkpoint) {
                  checkpoint.notes};
   for (const Checkpoint::Section& section : checkpoint.sections) {
     source.head.sections.push_back({section.name, {}});
-    source.streams.push_back(stream_of(section.values));
-    source.sizes.push_back(section.values.size());
+    source.streams.push_back(stream_of_section(checkpoint, section));
+    const bool is_spilled = checkpoint.spilled.contains(section.name);
+    source.sizes.push_back(is_spilled ? checkpoint.values_of(section.name).size()
+                                      : section.values.size());
   }
   return source;
+}
+
+bool is_finite(const Checkpoint& checkpoint, const std::string& name) {
+  bool finite = true;
+  if (const Checkpoint::Section* const section = checkpoint.find(name)) {
+    stream_of_section(checkpoint, *section)(
+        [&](std::span<const float> piece) { finite = finite && all_finite(piece); });
+  }
+  return finite;
+}
+
+void unmap_spilled(const Checkpoint& checkpoint) {
+  for (const auto& [name, values] : checkpoint.spilled) SpillFile::unmap(values);
 }
 
 Checkpoint collected(const CheckpointSource& source) {

@@ -26,6 +26,10 @@ struct CheckpointSource {
 
 // Requires: the checkpoint outlives the source.
 CheckpointSource source_of(const Checkpoint& checkpoint);
+// A missing section is finite.
+bool is_finite(const Checkpoint& checkpoint, const std::string& name);
+// What has been read of spilled sections counts as this process's memory until then.
+void unmap_spilled(const Checkpoint& checkpoint);
 // A whole copy.
 Checkpoint collected(const CheckpointSource& source);
 // A copy that depends on nothing else, and that any thread may read. Large sections lie in

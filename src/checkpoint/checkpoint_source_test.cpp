@@ -1,12 +1,15 @@
 #include "checkpoint/checkpoint_source.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <gtest/gtest.h>
 #include <iterator>
 #include <limits>
 #include <string>
 
+#include "base/spill_file.hpp"
 #include "checkpoint/checkpoint_folder.hpp"
 
 namespace moshpit {
@@ -64,6 +67,23 @@ TEST_F(StreamedCheckpoint, IsTheSameAsAWholeOne) {
   EXPECT_EQ(load_checkpoint(save(in_pieces()).value()).value(), checkpoint());
   EXPECT_EQ(collected(in_pieces()), checkpoint());
   EXPECT_EQ(scan(in_pieces()).measures.size, 7);
+}
+
+TEST_F(StreamedCheckpoint, SpillsLargeSectionsAndSavesThemAgain) {
+  std::vector<float> large(SpillFile::smallest_state + 3, 2);
+  large.back() = std::numeric_limits<float>::infinity();
+  checkpoint().sections.insert(checkpoint().sections.begin() + 1, {"large", large});
+  const std::filesystem::path file = save(source_of(checkpoint())).value();
+  const Checkpoint loaded =
+      load_newest_checkpoint(file.parent_path(), Loading::spilled).value().checkpoint;
+  EXPECT_TRUE(SpillFile::holds(loaded.spilled.at("large")));
+  EXPECT_TRUE(std::ranges::equal(loaded.values_of("large"), large));
+  EXPECT_TRUE(is_finite(loaded, state_section));
+  EXPECT_FALSE(is_finite(loaded, "large"));
+  EXPECT_TRUE(load_checkpoint(save(source_of(loaded)).value()).value() == checkpoint());
+
+  std::fstream(file).seekp(-100, std::ios::end).put('x');
+  EXPECT_FALSE(load_newest_checkpoint(file.parent_path(), Loading::spilled));
 }
 
 TEST_F(StreamedCheckpoint, IsRefusedIfAPieceIsNotFinite) {

@@ -125,7 +125,7 @@ Measures measures_of(const Checkpoint& checkpoint, std::size_t parameters) {
   const Checkpoint::Section* state = checkpoint.find(state_section);
   if (!state) return measures;
   SizeOfState size(parameters);
-  size.add(state->values);
+  size.add(checkpoint.values_of(state_section));
   measures.size = size.value();
   return measures;
 }

@@ -21,8 +21,7 @@ namespace {
 constexpr std::uint64_t python_alignment = 16;
 
 ByteView section_bytes(const Checkpoint& checkpoint, const std::string& name) {
-  const Checkpoint::Section* section = checkpoint.find(name);
-  return section != nullptr ? std::as_bytes(std::span(section->values)) : ByteView();
+  return std::as_bytes(checkpoint.values_of(name));
 }
 
 std::vector<float> floats_in(ByteView bytes) {

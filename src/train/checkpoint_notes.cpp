@@ -8,7 +8,6 @@
 #include <string>
 #include <utility>
 
-#include "codec/finite.hpp"
 #include "train/attachments.hpp"
 
 namespace moshpit {
@@ -74,21 +73,22 @@ void add_optimizer_state(CheckpointSource& source, const RunPlan& plan, const Tr
 }
 
 void load_optimizer_state(const Checkpoint& checkpoint, const TrainedModel& model) {
-  const Checkpoint::Section* const saved = checkpoint.find(optimizer_section);
-  if (saved == nullptr || saved->values.size() != model.optimizer_state.size()) return;
-  if (!has_anchor(checkpoint.plan.mode) || !all_finite(saved->values)) return;
-  std::span<const float> left = saved->values;
+  std::span<const float> left = checkpoint.values_of(optimizer_section);
+  if (left.empty() || left.size() != model.optimizer_state.size()) return;
+  if (!has_anchor(checkpoint.plan.mode) || !is_finite(checkpoint, optimizer_section)) return;
   for_each_fetched(checkpoint.plan, model, model.optimizer_state, [&](std::span<float> part) {
     std::ranges::copy(left.first(part.size()), part.begin());
     left = left.subspan(part.size());
+    unmap_spilled(checkpoint);
     if (model.fetches_ranges) model.store(part);
   });
   if (!model.fetches_ranges) model.store(model.optimizer_state);
 }
 
 void load_state(const Checkpoint& checkpoint, SharedState& training) {
-  training.load_state(checkpoint.find(state_section)->values, checkpoint.step,
+  training.load_state(checkpoint.values_of(state_section), checkpoint.step,
                       Training::Standing::level, noted_amount(checkpoint, work_note));
+  unmap_spilled(checkpoint);
   training.reach(position_in(checkpoint));
   if (const double samples = noted_amount(checkpoint, samples_note); samples > 0)
     training.samples().restart(samples);
@@ -115,6 +115,23 @@ CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, co
   return source;
 }
 
+void keep_only_weights(CheckpointSource& source) {
+  const auto remove = [&source](const char* name) {
+    auto& sections = source.head.sections;
+    const auto at =
+        std::ranges::find(sections, name, &Checkpoint::Section::name) - sections.begin();
+    if (at == std::ssize(sections)) return;
+    sections.erase(sections.begin() + at);
+    source.streams.erase(source.streams.begin() + at);
+    source.sizes.erase(source.sizes.begin() + at);
+  };
+  remove(optimizer_section);
+  if (source.head.plan.mode != TrainingMode::automatic) return;
+  remove(local_section);
+  std::erase_if(source.head.notes,
+                [](const auto& note) { return note.first == period_samples_note; });
+}
+
 void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)& notes) {
   for (const auto& note : notes) {
     const auto has_its_name = [&](const auto& other) { return other.first == note.first; };
@@ -123,17 +140,15 @@ void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)
 }
 
 PartialPeriod partial_period_in(const Checkpoint& checkpoint) {
-  const Checkpoint::Section* const local = checkpoint.find(section_of_local_work(checkpoint.plan));
-  if (local != nullptr && !all_finite(local->values)) return {};
+  if (!is_finite(checkpoint, section_of_local_work(checkpoint.plan))) return {};
   const double steps = std::min(noted_amount(checkpoint, period_steps_note),
                                 static_cast<double>(checkpoint.plan.period));
   return {static_cast<std::uint64_t>(steps), noted_amount(checkpoint, period_samples_note)};
 }
 
 std::span<const float> local_parameters_in(const Checkpoint& checkpoint) {
-  const Checkpoint::Section* const local = checkpoint.find(section_of_local_work(checkpoint.plan));
-  if (local == nullptr || !all_finite(local->values)) return {};
-  return local->values;
+  const std::string local = section_of_local_work(checkpoint.plan);
+  return is_finite(checkpoint, local) ? checkpoint.values_of(local) : std::span<const float>();
 }
 
 }  // namespace moshpit

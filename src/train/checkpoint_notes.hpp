@@ -32,6 +32,8 @@ double noted_amount(const Checkpoint& checkpoint, std::string_view name);
 CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, const RunPlan& plan);
 // Gives the training the state, as it was at the checkpoint's step.
 void load_state(const Checkpoint& checkpoint, SharedState& training);
+// For CheckpointExtras::has_only_weights.
+void keep_only_weights(CheckpointSource& source);
 void add_missing_notes(Checkpoint& checkpoint, const decltype(Checkpoint::notes)& notes);
 
 // At most a whole period of the checkpoint's plan, and only finite values.

@@ -6,7 +6,6 @@
 
 #include "checkpoint/checkpoint_folder.hpp"
 #include "checkpoint/rollback_note.hpp"
-#include "codec/finite.hpp"
 #include "net/authority.hpp"
 #include "train/attachments.hpp"
 #include "train/checkpoint_notes.hpp"
@@ -60,14 +59,13 @@ Result<Trainer> Trainer::resume(Peer& peer, TrainedModel model, const Checkpoint
   const RunPlan& plan = peer.plan();
   auto fitted = fit_to_plan(plan, std::move(model));
   if (!fitted) return fitted.error();
-  const Checkpoint::Section* state = checkpoint.find(state_section);
-  if (state && !all_finite(state->values)) {
+  if (!is_finite(checkpoint, state_section)) {
     return Error(ErrorCode::bad_data,
                  "The checkpoint contains NaN or infinite values: resume from an older one.");
   }
-  const Checkpoint::Section* attached = checkpoint.find(attachments_section);
-  const bool fits = state && state->values.size() == plan.elements &&
-                    (attached ? attached->values.size() : 0) == plan.attachments &&
+  const bool fits = checkpoint.find(state_section) &&
+                    checkpoint.values_of(state_section).size() == plan.elements &&
+                    checkpoint.values_of(attachments_section).size() == plan.attachments &&
                     checkpoint.plan.layout == plan.layout && checkpoint.plan.mode == plan.mode &&
                     checkpoint.plan.model == plan.model;
   if (!fits) {
@@ -104,6 +102,7 @@ Result<std::string> Trainer::save_checkpoint(
 TakenCheckpoint Trainer::take_checkpoint(bool copies, const CheckpointExtras& extras) const {
   const Time began = RealLoop::now();
   CheckpointSource source = whole_checkpoint(*work_);
+  if (extras.has_only_weights) keep_only_weights(source);
   add_missing_notes(source.head, extras.notes);
   for (const auto& [name, values] : extras.sections) {
     add_section(source, name, values.size(), stream_of(values));

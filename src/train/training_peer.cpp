@@ -29,9 +29,7 @@ constexpr double elements_hashed_a_second = 1e8;
 }  // namespace
 
 void TrainingPeer::start(const Checkpoint* checkpoint, Duration timeout) {
-  if (checkpoint != nullptr) {
-    return resume(*checkpoint, checkpoint->find(state_section)->values, timeout);
-  }
+  if (checkpoint != nullptr) return resume(*checkpoint, timeout);
   take_up(timeout, peer_.started_the_run() ? std::optional(peer_.snapshot().step) : std::nullopt);
 }
 
@@ -133,15 +131,16 @@ void TrainingPeer::take_up_the_end() {
 }
 
 // The run may have gone on without this peer: then what others have is worth more.
-void TrainingPeer::resume(const Checkpoint& checkpoint, const std::vector<float>& state,
-                          Duration timeout) {
+void TrainingPeer::resume(const Checkpoint& checkpoint, Duration timeout) {
   if (attachments_.size() > 0) {
-    attachments_.load_from_end_of(checkpoint.find(attachments_section)->values);
+    attachments_.load_from_end_of(checkpoint.values_of(attachments_section));
   }
   load_state(checkpoint, training_);
   if (peer_.newest_step() > checkpoint.step) return take_up(timeout, checkpoint.step);
   training_.continue_period(partial_period_in(checkpoint), local_parameters_in(checkpoint));
+  unmap_spilled(checkpoint);
   if (peer_.plan().fragments > 1) return offer_own(checkpoint.step);
+  const std::span<const float> state = checkpoint.values_of(state_section);
   offer_own(checkpoint.step, {SpillFile::copy(state.size(), stream_of(state))});
 }
 

@@ -43,7 +43,7 @@ class TrainingPeer {
 
  private:
   void take_up(Duration timeout, std::optional<std::uint64_t> own_step);
-  void resume(const Checkpoint& checkpoint, const std::vector<float>& state, Duration timeout);
+  void resume(const Checkpoint& checkpoint, Duration timeout);
   Result<RunState> download(Duration timeout);
   Result<RunState> download_once(Duration timeout, Values own);
   void adopt(RunState downloaded);

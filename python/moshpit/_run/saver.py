@@ -11,7 +11,7 @@ from moshpit._base import log
 from moshpit._folder.checkpoints import Taken
 from moshpit._moshpit import Checkpoint, Trainer, _CheckpointPolicy, _sections, _take_checkpoint
 
-_WORTH_SUPERSEDING = 10**7  # parameters; a smaller model is saved within a second
+_LARGE = 10**7  # parameters; a smaller model is saved within a second
 
 
 class Saver:
@@ -49,12 +49,18 @@ class Saver:
             log.warn(f"Cannot save a checkpoint in {self._folder}: {failure}")
 
     def save_last(self, trainer: Trainer, steps_done: Optional[int], is_final: bool) -> None:
-        if self._writing and self._model.parameters.size >= _WORTH_SUPERSEDING:
+        """A machine that leaves may be killed soon: torchrun waits for 30 s. So the weights of a
+        large model are saved first, and then replaced by the whole checkpoint."""
+        is_large = self._model.parameters.size >= _LARGE
+        if self._writing and is_large:
             self._supersede()
         self.wait()
         if not trainer.has_state():
             return
         try:
+            if is_large and not is_final and self._saves_moments_apart():
+                taken = self._take(trainer, steps_done, copies=False, has_only_weights=True)
+                self._write(taken._replace(is_last=True))
             taken = self._take(trainer, steps_done, copies=False)
             self._write(taken._replace(is_last=True, is_final=is_final))
         except (Error, OSError) as error:
@@ -62,14 +68,20 @@ class Saver:
                               "still has its weights: catch this error, and save its state_dict() "
                               "elsewhere.") from error
 
-    def _take(self, trainer: Trainer, steps_done: Optional[int], copies: bool) -> Taken:
+    def _saves_moments_apart(self) -> bool:
+        """In the other modes, they are a part of the state that all peers share."""
+        return self._model._mode in ("auto", "outer") and bool(self._model.moments())
+
+    def _take(self, trainer: Trainer, steps_done: Optional[int], copies: bool,
+              has_only_weights: bool = False) -> Taken:
         text = self._model.loop_state()
         sections = {"loop": np.frombuffer(text + b" " * (-len(text) % 4), np.float32)}
-        if (moments := self._model.unshared_moments().array).size:
+        if (moments := self._model.unshared_moments().array).size and not has_only_weights:
             self._model.copy_unshared_moments(to_optimizer=False)
             sections["optimizer"] = moments
         notes = [("position", str(steps_done))] if steps_done is not None else []
-        step, save, self._supersede = _take_checkpoint(trainer, copies, notes, sections)
+        step, save, self._supersede = _take_checkpoint(trainer, copies, notes, sections,
+                                                       has_only_weights)
         self._sections = sections  # without a copy, save() reads them
         if copies:
             self._model.unshared_moments().release_all_but(())
