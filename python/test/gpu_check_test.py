@@ -10,11 +10,14 @@ from unittest import mock
 
 import devices
 import torch
+from device_ranks_test import collectives_through_gloo
 from moshpit import _gpu_check
 
 if os.environ.get("BREAK_DEVICE"):
     lerp = torch.Tensor.lerp_
     torch.Tensor.lerp_ = lambda weight, *rest: weight if not weight.is_cpu else lerp(weight, *rest)
+if devices.fake and "RANK" in os.environ:
+    KERNELS = collectives_through_gloo()
 
 
 def check():
@@ -27,8 +30,17 @@ class GpuCheck(unittest.TestCase):
     def test_a_sound_device_passes(self):
         status, output = check()
         self.assertEqual(status, 0, output)
-        self.assertEqual(output.count("identical"), 2)
+        self.assertEqual(output.count("identical"), 3)
         self.assertIn("packs the averages itself", output)
+
+    @devices.counts_traffic
+    def test_under_torchrun_the_ranks_are_one_peer(self):
+        ended = subprocess.run([sys.executable, "-m", "torch.distributed.run", "--standalone",
+                                "--local-addr", "127.0.0.1", "--nproc-per-node", "2", __file__],
+                               capture_output=True, text=True, timeout=600)
+        self.assertEqual(ended.returncode, 0, ended.stdout + ended.stderr)
+        self.assertEqual(ended.stdout.count("identical"), 4)
+        self.assertRegex(ended.stdout, "(?s)FSDP2, cache off.*packs the averages itself")
 
     def test_a_device_that_computes_wrongly_fails(self):
         with mock.patch.dict(os.environ, BREAK_DEVICE="1"):
@@ -43,5 +55,7 @@ class GpuCheck(unittest.TestCase):
         self.assertIn("cannot use the device 'cuda:99'", result.stderr)
 
 
-if __name__ == "__main__":
+if __name__ == "__main__" and "RANK" in os.environ:
+    sys.exit(_gpu_check.main(["--device", str(devices.DEVICE), "--millions", "1"]))
+elif __name__ == "__main__":
     unittest.main()
