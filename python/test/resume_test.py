@@ -97,13 +97,29 @@ class KilledWhileSaving(OptimizerRuns):
         optimizer = join(model, torch.optim.AdamW(model.parameters()), run=folder)
         for number in range(5):
             step(model, optimizer, batch_of(number))
-        with (mock.patch.object(saver, "_LARGE", 1), self.assertRaises(KeyboardInterrupt),
+        with (mock.patch.object(saver, "_WORTH_SAVING_TWICE", 1),
+              self.assertRaises(KeyboardInterrupt),
               mock.patch.object(Checkpoints, "write", write_once)):
             optimizer.close()
         self.assertNotIn("optimizer", _sections(moshpit.load_newest_checkpoint(folder)))
         with join(resumed, torch.optim.AdamW(resumed.parameters()), run=folder) as optimizer:
             self.assertEqual(optimizer.steps_done, 5)
             self.assert_close(weights(resumed), weights(model), 0)
+
+    def test_they_do_not_replace_a_whole_checkpoint(self):
+        def write_and_look(checkpoints, taken, run, plain=Checkpoints.write):
+            plain(checkpoints, taken, run)
+            found.append("optimizer" in _sections(moshpit.load_newest_checkpoint(folder)))
+
+        folder, model, found = self.folder(), small_model(), []
+        optimizer = join(model, torch.optim.AdamW(model.parameters()), run=folder)
+        step(model, optimizer, batch_of(0))
+        optimizer._membership.interrupt()  # so that no step follows
+        optimizer._membership._save_last()
+        with (mock.patch.object(saver, "_WORTH_SAVING_TWICE", 1),
+              mock.patch.object(Checkpoints, "write", write_and_look)):
+            optimizer.close()
+        self.assertEqual(found, [True, True])
 
 
 class Changes(OptimizerRuns):

@@ -2,16 +2,18 @@
 
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
 from typing import Any, Callable, Optional
 
 import numpy as np
 
 from moshpit import Error
 from moshpit._base import log
-from moshpit._folder.checkpoints import Taken
+from moshpit._folder.checkpoints import Taken, name_of
 from moshpit._moshpit import Checkpoint, Trainer, _CheckpointPolicy, _sections, _take_checkpoint
 
-_LARGE = 10**7  # parameters; a smaller model is saved within a second
+_WORTH_SUPERSEDING = 10**7  # parameters; a smaller model is saved within a second
+_WORTH_SAVING_TWICE = 10**7  # likewise
 
 
 class Saver:
@@ -51,16 +53,16 @@ class Saver:
     def save_last(self, trainer: Trainer, steps_done: Optional[int], is_final: bool) -> None:
         """A machine that leaves may be killed soon: torchrun waits for 30 s. So the weights of a
         large model are saved first, and then replaced by the whole checkpoint."""
-        is_large = self._model.parameters.size >= _LARGE
-        if self._writing and is_large:
+        size = self._model.parameters.size
+        if self._writing and size >= _WORTH_SUPERSEDING:
             self._supersede()
         self.wait()
         if not trainer.has_state():
             return
         try:
-            if is_large and not is_final and self._saves_moments_apart():
+            if size >= _WORTH_SAVING_TWICE and not is_final and self._saves_moments_apart():
                 taken = self._take(trainer, steps_done, copies=False, has_only_weights=True)
-                self._write(taken._replace(is_last=True))
+                self._write(_unless_its_step_is_saved(taken._replace(is_last=True)))
             taken = self._take(trainer, steps_done, copies=False)
             self._write(taken._replace(is_last=True, is_final=is_final))
         except (Error, OSError) as error:
@@ -89,6 +91,15 @@ class Saver:
 
     def _now(self) -> float:
         return time.monotonic() - self._began
+
+
+def _unless_its_step_is_saved(taken: Taken) -> Taken:
+    """That file may have the optimizer state."""
+    def save(folder: Path, keep: int) -> str:
+        file = folder / name_of(taken.step)
+        return str(file) if file.exists() else taken.save(folder, keep)
+
+    return taken._replace(save=save)
 
 
 def restore(checkpoint: Checkpoint, model: Any) -> bytes:
