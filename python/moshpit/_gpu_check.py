@@ -28,7 +28,7 @@ _TIMEOUT = 600  # seconds; it only ends a check that hangs
 def _setups(device: str, ranks: int) -> list[Setup]:
     if ranks > 1:
         return [Setup(f"{kind}, cache {cache}", device, cache, kind == "FSDP2")
-                for kind in ("DDP", "FSDP2") for cache in ("on", "off")]
+                for kind in ("replicas", "FSDP2") for cache in ("on", "off")]
     on_device = [Setup(f"{device}, cache {cache}", device, cache) for cache in ("on", "off")]
     return [*on_device * (device != "cpu"), Setup("cpu", "cpu", "off")]
 
@@ -76,7 +76,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         "moshpit check-gpu", description="Runs two local peers on a device and on the CPU, and "
         "prints what averaging costs. Exits with status 1 if a result is wrong. Under torchrun, it "
-        "tries DDP and FSDP2 on all ranks.")
+        "tries replicas and FSDP2 on all ranks.")
     parser.add_argument("--device", default="cuda", help="such as cuda:1 (default: cuda)")
     parser.add_argument("--millions", type=float, default=124,
                         help="the trainable parameters of your model, in millions (default: 124)")

@@ -26,6 +26,7 @@ from moshpit._state.shards import gathered, local_part, shard_like
 
 SIDE = 1024  # of a weight matrix
 _STEPS, _STEP_SECONDS = 80, 0.06
+_LONGEST_PERIOD = 8  # steps; otherwise a slow or busy device would average too seldom to agree
 _MEASURED_STEPS = range(10, 70)  # the first and the last averages are made in another way
 
 
@@ -59,12 +60,17 @@ class _Matrices(Module):
     def __init__(self, count: int) -> None:
         super().__init__()
         self.weights = ParameterList(torch.zeros(SIDE, SIDE) for _ in range(count))
+        self.small = torch.nn.Parameter(torch.zeros(101, 64))  # Adam trains only this one
 
     def forward(self) -> None:
         """fully_shard() refuses a module without one."""
 
     def on_cpu(self) -> Tensor:
-        return torch.stack([gathered(one).detach().cpu() for one in self.weights])
+        return torch.stack([_on_cpu(one) for one in self.weights])
+
+
+def _on_cpu(tensor: Tensor) -> Tensor:
+    return gathered(tensor).detach().cpu()
 
 
 def run_peer(index: int, setups: list[Setup], matrices: int, folder: str, pipe: Connection) -> None:
@@ -91,11 +97,13 @@ def _try(index: int, setup: Setup, matrices: int, folder: str) -> Trial:
     logger.addHandler(notes := _PackingNotes())
     model, reloaded = _model_for(setup, matrices), _model_for(setup, matrices)
     with _joined(model, setup, folder) as optimizer:
+        model.small.grad = torch.ones_like(model.small)
         costs = _train(optimizer, [local_part(one).data for one in model.weights],
                        shard_like(model.weights[0], target))
     with _joined(reloaded, setup, _copy_of_checkpoints(folder, f"{folder}-{index}")):
         results = [model.on_cpu(), reloaded.on_cpu()]
-    digests = [hashlib.sha256(one.numpy().tobytes()).hexdigest() for one in results]
+    digests = [hashlib.sha256(result.numpy().tobytes() + small.numpy().tobytes()).hexdigest()
+               for result, small in zip(results, (_on_cpu(model.small), _on_cpu(reloaded.small)))]
     # A faster peer has more weight, so any point between the two targets is right.
     leaning = (((results[0] - middle) * offset).mean() / offset.square().mean()).clamp(-1, 1)
     error = (results[0] - middle - leaning * offset).square().mean().sqrt()
@@ -123,16 +131,16 @@ def _model_for(setup: Setup, matrices: int) -> _Matrices:
 
 
 def _joined(model: Module, setup: Setup, folder: str) -> moshpit.Optimizer:
-    return moshpit.Optimizer(model, torch.optim.SGD(model.parameters(), 0.1), run=folder,
+    return moshpit.Optimizer(model, torch.optim.Adam(model.parameters()), run=folder,
                              steps=_STEPS, batch_size=1, min_peers=2, listen="127.0.0.1:0",
-                             gpu_cache=setup.gpu_cache)
+                             mode="auto", overlap=_LONGEST_PERIOD, gpu_cache=setup.gpu_cache)
 
 
 def _train(optimizer: moshpit.Optimizer, weights: list[Tensor],
            target: Tensor) -> tuple[float, float, float]:
     """Returns the time in step() and the CPU time of one average, and the bytes kept on the device.
 
-    The loop moves the weights itself, so that step() has nothing to do but to average.
+    The loop moves the weights itself, so that step() has little to do but to average.
     """
     backend: Any = getattr(torch, target.device.type, None)
     allocated = getattr(backend, "memory_allocated", lambda _: math.nan)
@@ -153,7 +161,8 @@ def _train(optimizer: moshpit.Optimizer, weights: list[Tensor],
         if optimizer.steps_done in _MEASURED_STEPS and optimizer._ranks.index == 0:
             peer, kept = optimizer._membership.peer, allocated(target.device) - before
             cpu = stepping_cpu + time.process_time() - time.thread_time()
-            marks.append((peer.snapshot().step / peer.plan.fragments, stepping, cpu))
+            waited = optimizer._membership.trainer.time_use()["waiting"]  # for the other peer
+            marks.append((peer.snapshot().step / peer.plan.fragments, stepping - waited, cpu))
     if not marks or marks[0][0] == marks[-1][0]:
         return math.nan, math.nan, kept
     averages, stepping, cpu = (last - first for first, last in zip(marks[0], marks[-1]))
