@@ -54,6 +54,18 @@ class FullCard(OptimizerRuns):
         _, means = self.fork(self.train, DEVICE, 1.01 * peak, folder).result()
         self.assertGreater(means, 0)
 
+    def test_a_lone_machine_fills_no_cache(self):
+        def kept_after_a_checkpoint():
+            model = nn.Linear(1024, 1024).to(DEVICE)
+            optimizer = join(model, torch.optim.SGD(model.parameters()), run=folder, gpu_cache="on")
+            with Allocations(DEVICE) as card:
+                optimizer.step()
+                optimizer.close()
+            return card.used
+
+        folder = self.folder()
+        self.assertLess(self.fork(kept_after_a_checkpoint).result(), 1024**2 / 100)
+
 
 class Cache(OptimizerRuns):
     def kept(self, switch, looks, least_of_ranks=int):
@@ -137,7 +149,7 @@ class Billion(unittest.TestCase):
             self.assertLess(ranks * (kept + passing), 4.5 * BILLION)
 
     def test_a_matrix_of_second_moments_moves_in_few_launches(self):
-        state = {"exp_avg": torch.empty(8192, 2048, device="meta"), "step": 9}
+        state = {"exp_avg": torch.empty(2048, 2048, device="meta"), "step": 9}
         moment = second_moments._Moment(state["exp_avg"].clone(), state, {"betas": (0.9, 0.99)})
         with Allocations("meta") as card:
             moment.move_to(moment.summary().repeat(2))

@@ -129,6 +129,16 @@ class Packing(OptimizerRuns):
             self.assertIn("differ from the CPU's", self.train())
         self.assertEqual(self.passes, [])
 
+    def test_the_cache_gives_way_when_memory_runs_out(self):
+        def refusing(order, fragment, machine):
+            if len(self.passes) > 8 and machine.cache.keeps_anchors:
+                raise torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 2 MiB")
+            return device_pass.DevicePass(order, fragment, machine)
+
+        with mock.patch.object(device_packer, "DevicePass", refusing):
+            self.assertEqual(self.train(), "")
+        self.assertGreater(len(self.passes), 12)
+
     def test_memory_may_run_out_later(self):
         def refusing(*arguments):
             if len(self.passes) > 8:

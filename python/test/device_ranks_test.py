@@ -5,17 +5,19 @@
 """
 
 import contextlib
+import logging.handlers
 import os
 import time
 import unittest
 from unittest import mock
 
+import moshpit
 import numpy as np
 import torch
 import torch._dynamo  # which every optimizer imports; once, before the processes are forked
 import torch.distributed as dist
 from devices import DEVICE, counts_traffic, fake
-from moshpit._state import device_cache, device_messages, device_packer, device_weights
+from moshpit._state import device_cache, device_messages, device_packer, device_rows, device_weights
 from moshpit._state.bus import Bus
 from moshpit._state.shards import gathered, local_part
 from optimizer_runs import OptimizerRuns
@@ -25,7 +27,7 @@ from torch.distributed.device_mesh import DeviceMesh
 from torch.distributed.fsdp import fully_shard
 
 os.environ["GLOO_SOCKET_IFNAME"] = "lo"
-STEPS = 24
+STEPS = 16
 # Their rows do not divide by the ranks, and some ranks have no row of the last two.
 SHAPES = [(701, 500), (100, 100, 3, 3), (99_923,), (1, 3000), (2,)]
 PARAMETERS = sum(map(np.prod, SHAPES))
@@ -89,12 +91,22 @@ def compared_with_one_rank(model):
         yield means
 
 
+def keep_pace(optimizer, file, leads):
+    """The peer on the CPU would end the run after a few steps of the slow fake devices."""
+    own = optimizer._schedule.own_steps
+    if leads:
+        file.with_suffix(f".{own}").touch()
+    deadline = time.monotonic() + 5
+    while not file.with_suffix(f".{own}").exists() and time.monotonic() < deadline:
+        time.sleep(0.01)
+
+
 def train(model, target, folder, **options):
     inner = torch.optim.Adam(model.parameters(), 0.1)
     with join(model, inner, run=folder, steps=STEPS, min_peers=2, mode="auto", overlap=2,
               **options) as optimizer:
         while not optimizer.finished:
-            time.sleep(0.1 if target < 0 else 0)
+            keep_pace(optimizer, folder.with_name("step"), leads=target > 0)
             for one in model.parameters():
                 one.grad = torch.zeros_like(one)
                 local_part(one.grad).copy_(local_part(one).detach() - target)
@@ -117,6 +129,27 @@ def rank_of_machine(rank, ranks, mesh, gpu_cache, folder):
     return weights, sum(means)
 
 
+def failing_rank(rank, folder, fault):
+    """Returns why the averages were packed on the CPU."""
+    def wrong(kernels, packed, plain=device_rows.RowKernels.unpacked):
+        return plain(kernels, packed).mul_(1.01 if (fault, rank) == ("device", 1) else 1)
+
+    def stopping(optimizer, plain=moshpit.Optimizer.step):
+        if optimizer._schedule.own_steps == STEPS // 2:
+            raise InterruptedError
+        plain(optimizer)
+
+    kernels, log = collectives_through_gloo(), logging.handlers.BufferingHandler(1000)
+    dist.init_process_group("gloo", f"file://{folder}/store", rank=rank, world_size=2)
+    logging.getLogger("moshpit").addHandler(log)
+    with (mock.patch.object(device_rows.RowKernels, "unpacked", wrong),
+          mock.patch.object(moshpit.Optimizer, "step", stopping),
+          contextlib.suppress(InterruptedError)):
+        train(Weights().to(DEVICE), 10, folder / "run", gpu_cache="on")
+    del kernels
+    return "".join(one.getMessage() for one in log.buffer if "packed on" in one.msg)
+
+
 @counts_traffic
 class Ranks(OptimizerRuns):
     parent_leaves_device_alone = True
@@ -130,6 +163,19 @@ class Ranks(OptimizerRuns):
         for weights, means in results:
             self.assertTrue(weights == wanted)
             self.assertGreater(means, 4)
+
+    def with_fault(self, folder, fault):
+        machine = [self.fork(failing_rank, rank, folder, fault) for rank in range(2)]
+        self.fork(train, Weights(), -10, folder / "run")
+        return [one.result() for one in machine][0]
+
+    def test_rank_0_saves_without_the_others(self):
+        folder = self.folder()
+        self.assertIn("other ranks have left", self.with_fault(folder, "script"))
+        self.assertTrue(list(folder.glob("run/*.checkpoint")))
+
+    def test_every_ranks_device_is_tried(self):
+        self.assertIn("differ from the CPU's", self.with_fault(self.folder(), "device"))
 
     def test_replicas_as_with_ddp(self):
         self.check(2, None, "on")

@@ -38,6 +38,10 @@ class DeviceCache:
                         'batch needs that memory, pass gpu_cache="off".', self._size / 1e9)
         self._copies = copies
 
+    def turn_off(self) -> None:
+        logger.info("The GPU has no room for a copy of the shared weights, so averages get slower.")
+        self._switch, self._copies = "off", 0
+
     def _copies_that_fit(self, steps: int) -> int:
         if self._switch != "auto":
             return _MOST_COPIES if self._switch == "on" else 0

@@ -14,9 +14,9 @@ import torch
 from torch import Tensor
 
 from moshpit._base.log import logger
-from moshpit._state.bus import Bus
+from moshpit._state.bus import FLAT_SIZE, Bus
 from moshpit._state.device_cache import DeviceCache
-from moshpit._state.device_messages import TRIAL, PassMessage, arrays_in, joined
+from moshpit._state.device_messages import SUMS, TRIAL, PassMessage, arrays_in, joined
 from moshpit._state.device_pass import DevicePass, Fragment, Machine, Team, working_values
 from moshpit._state.device_slab import BLOCK, cut_into_slabs
 from moshpit._state.device_weights import TrialWeights, Weights, can_divide
@@ -26,6 +26,7 @@ LEAST_PARAMETERS = 2**19  # below that, copying the weights takes less than laun
 _LARGEST_SLAB = 2**24
 _USUAL_ROUND = 12_500_000  # the slabs that the ranks compute at the same time
 _MOST_ROUNDS = 80  # in all fragments of a large model
+_ERROR_OF_SUMS = 2e-5  # as in src/auto/device_trial.cpp
 
 
 class _OneRank:
@@ -56,11 +57,30 @@ class DevicePacker:
         self._slab_rows = slab_size(parameters, team.count) // BLOCK
         self._fragments: dict[int, Fragment] = {}  # by their first values
         self._trial: Optional[tuple[Fragment, Weights]] = None
+        self._ranks = team.count
         self._obstacle = ""
+
+    def connect(self) -> None:
+        """NCCL takes its memory at the first use, which must come before a batch fills the card."""
+        device, team, *_ = self._machine
+        if team.count > 1:
+            with self._attempt():
+                ones = torch.ones(FLAT_SIZE, dtype=torch.float32, device=device)
+                team.add_on_devices(ones)
+                if not bool((ones == team.count).all()):
+                    self._give_up("an all-reduce has given a wrong sum")
+
+    def drop_anchors(self, values: range) -> None:
+        """The host is about to read these weights, and may make the next passes."""
+        for begin, fragment in self._fragments.items():
+            if begin < values.stop and values.start < fragment.slabs[-1].values.stop:
+                fragment.anchors = None
 
     def prepare(self, is_trusted: bool, tensors: Collection[Tensor], steps: int) -> bool:
         device, team, _, cache = self._machine
         self._trial = None
+        if team.count != self._ranks:
+            self._give_up("the other ranks have left")
         if not is_trusted:
             self._give_up("the device's results differ from the CPU's")
         if any(one.device != device for one in tensors) or not can_divide(tensors, team.count):
@@ -89,34 +109,52 @@ class DevicePacker:
         with self._attempt():
             weights = torch.from_numpy(trial.view(np.float32).copy()).to(device)
             self._trial = fragment, TrialWeights(weights)
-        if self._all_ranks_can():
-            with self._attempt():
-                team.add_on_devices(weights.clone())
 
     def make_pass(self, message: bytes, weights: Weights,
                   anchor: Union[memoryview, bytes]) -> bytes:
-        order, work = PassMessage(message), None
-        base = (torch.frombuffer(anchor, dtype=torch.float32) if len(anchor) else
-                torch.empty(0, device="cpu"))
+        order, team = PassMessage(message), self._machine.team
         if order.target == TRIAL:
-            return self._make_trial(order, base)
+            return self._make_trial(order, bytearray(team.gather(bytes(anchor))[0]))
+        if (work := self._pass_with_memory(order)) is None:
+            return b""
+        answers = team.collect(work.run(weights, _floats_in(anchor)))
+        return joined(answers) if team.index == 0 else b""
+
+    def _pass_with_memory(self, order: PassMessage) -> Optional[DevicePass]:
+        """If a rank lacks it, the cache gives way first."""
+        _, team, _, cache = self._machine
+        work = None
+        if cache.keeps_anchors and not self._obstacle:
+            with contextlib.suppress(RuntimeError):
+                work = DevicePass(order, self._fragments[order.begin], self._machine)
+            if all(team.gather(work is not None)):
+                return work
+            work = None
+            cache.turn_off()
+            for one in self._fragments.values():
+                one.trim(cache)
         if not self._obstacle:
             with self._attempt():
                 work = DevicePass(order, self._fragments[order.begin], self._machine)
-        if not self._all_ranks_can() or work is None:
-            return b""
-        team = self._machine.team
-        answers = team.collect(work.run(weights, base))
-        return joined(answers) if team.index == 0 else b""
+        return work if self._all_ranks_can() else None
 
-    def _make_trial(self, order: PassMessage, base: Tensor) -> bytes:
-        """Each rank works alone, so that none waits for one whose device lacks an operation."""
+    def _make_trial(self, order: PassMessage, anchor: bytearray) -> bytes:
+        """Each rank works alone, so that none waits for one whose device lacks an operation.
+
+        The library compares the answer of rank 0 with the CPU's, and this the others with that.
+        """
+        answer = b""
         if self._trial and not self._obstacle:
             with self._attempt():
                 fragment, weights = self._trial
                 work = DevicePass(order, fragment, self._machine._replace(team=_OneRank()))
-                return joined([work.run(weights, base)])
-        return b""
+                answer = joined([work.run(weights, _floats_in(anchor))])
+        answers = self._machine.team.gather(answer)
+        if not (self._all_ranks_can() and all(answers)):
+            return b""
+        first, *others = (np.frombuffer(one, np.float32, SUMS)[1:] for one in answers)
+        limit = _ERROR_OF_SUMS * np.linalg.norm(first)
+        return answer if all(np.linalg.norm(one - first) <= limit for one in others) else b""
 
     @contextlib.contextmanager
     def _attempt(self) -> Iterator[None]:
@@ -134,3 +172,9 @@ class DevicePacker:
     def _give_up(self, reason: str) -> None:
         self._obstacle = self._obstacle or reason
         self._fragments.clear()
+
+
+def _floats_in(memory: Union[memoryview, bytes, bytearray]) -> Tensor:
+    if not len(memory):
+        return torch.empty(0, device="cpu")
+    return torch.frombuffer(memory, dtype=torch.float32)

@@ -13,7 +13,15 @@ from torch import Tensor
 from moshpit._state.bus import FLAT_SIZE, Bus
 from moshpit._state.device_cache import DeviceCache
 from moshpit._state.device_drift import DeviceDrift
-from moshpit._state.device_messages import APPLY, CACHED, SUMS, Answer, PackedSlab, PassMessage
+from moshpit._state.device_messages import (
+    APPLY,
+    CACHED,
+    MEASURE,
+    SUMS,
+    Answer,
+    PackedSlab,
+    PassMessage,
+)
 from moshpit._state.device_rows import Constants
 from moshpit._state.device_slab import BLOCK, MATRICES, ROW_BYTES, SlabShape, flat_in
 from moshpit._state.device_weights import Weights
@@ -74,10 +82,13 @@ class DevicePass:
         self._uploads = order.reads_anchor and fragment.anchors is None
         self._has_drift = bool(order.drift.is_kept) or fragment.drifts is not None
         self._changes = bool(order.means) or self._has_drift
-        self._anchors = fragment.anchors
-        if self._uploads and machine.cache.keeps_anchors:
-            own = list(enumerate(fragment.slabs))[team.index::team.count]
+        self._anchors, self._drifts = fragment.anchors, dict(fragment.drifts or {})
+        own = list(enumerate(fragment.slabs))[team.index::team.count]
+        # A checkpoint measures, also at a lone peer, whose other passes are the host's.
+        if self._uploads and machine.cache.keeps_anchors and order.kind != MEASURE:
             self._anchors = {number: _matrix(one, device) for number, one in own}
+        if self._has_drift and machine.cache.keeps_drift:
+            self._drifts = {number: self._drift_of(number, one) for number, one in own}
         rows = max(len(one.codes) for one in fragment.slabs)
         self._room = torch.empty(MATRICES, rows, BLOCK, dtype=torch.float32, device=device)
         self._constants = Constants(device)
@@ -89,14 +100,11 @@ class DevicePass:
     def run(self, weights: Weights, anchor: Tensor) -> Answer:
         """All ranks call it. Only rank 0 needs the fragment's anchor, in main memory."""
         fragment, ranks = self._fragment, self._machine.team.count
-        if self._has_drift and fragment.drifts is None:
-            fragment.drifts, fragment.advance = {}, 0.0
         if self._changes or self._order.kind != APPLY:
             for first in range(0, len(fragment.slabs), ranks):
                 self._pass_over(first, fragment.slabs[first:first + ranks], weights, anchor)
         fragment.anchors, fragment.advance = self._anchors, self._order.drift.advance
-        if not self._order.drift.is_kept:
-            fragment.drifts = None
+        fragment.drifts = self._drifts if self._order.drift.is_kept else None
         sums = np.empty(SUMS, np.float32)
         self._machine.bus.read(self._sums, torch.from_numpy(sums).copy_)
         self._machine.bus.wait()
@@ -122,10 +130,7 @@ class DevicePass:
                 if own and anchor is not None:
                     own.slab.from_flat(anchor)
         if work:
-            kept = self._drift_of(number, work.slab.shape)
-            drift = None if kept is None else DeviceDrift(work.slab, kept, self._fragment.advance)
-            work.apply(anchor, not self._uploads, drift, self._sums)
-            self._keep_drift(number, kept)
+            drift = self._apply(number, work, anchor)
         for rank, shape in enumerate(shapes if self._changes else ()):
             self._write(shape, weights, work if rank == team.index else None)
         if work and (packed := work.measure(anchor, drift, self._sums)):
@@ -157,20 +162,21 @@ class DevicePass:
         self._machine.team.add_on_devices(flat)
         weights.write(shape.values, flat)
 
-    def _drift_of(self, number: int, shape: SlabShape) -> Optional[Tensor]:
-        drifts, device = self._fragment.drifts, self._machine.device
-        if drifts is None:
+    def _apply(self, number: int, work: SlabPass,
+               anchor: Optional[Tensor]) -> Optional[DeviceDrift]:
+        if not self._has_drift:
+            work.apply(anchor, not self._uploads, None, self._sums)
             return None
-        return drifts[number].to(device) if number in drifts else _matrix(shape, device).zero_()
+        values = self._drift_of(number, work.slab.shape)
+        drift = DeviceDrift(work.slab, values, self._fragment.advance)
+        work.apply(anchor, not self._uploads, drift, self._sums)
+        if self._order.drift.renewal and not self._machine.cache.keeps_drift:
+            self._drifts[number] = values.cpu()
+        return drift
 
-    def _keep_drift(self, number: int, values: Optional[Tensor]) -> None:
-        drifts = self._fragment.drifts
-        if drifts is None or values is None:
-            return
-        if self._machine.cache.keeps_drift:
-            drifts[number] = values
-        elif self._order.drift.renewal:
-            drifts[number] = values.cpu()
+    def _drift_of(self, number: int, shape: SlabShape) -> Tensor:
+        kept, device = self._drifts.get(number), self._machine.device
+        return _matrix(shape, device).zero_() if kept is None else kept.to(device)
 
     def _download(self, shape: SlabShape, packed: tuple[Tensor, Tensor]) -> None:
         rows, bus = len(shape.codes), self._machine.bus

@@ -30,7 +30,7 @@ from moshpit._state.tensors import assign, is_dense, is_on_host, is_plain
 _Number = Union[float, Tensor]  # a tensor if reading it would wait for a device
 
 # Values that are worked on at a time. That bounds the temporary memory, and costs a GPU launches.
-_BLOCK, _BLOCK_ON_DEVICE = 2**20, 2**24
+_BLOCK, _BLOCK_ON_DEVICE = 2**20, 2**22
 _LONG_SUMMARY = 2**16  # values of one tensor
 _CREATED_AT_ONCE = 2**24  # values whose state one step creates; it needs gradients for them
 # In learning rates. The mean lacks the gradients since the read, but the first moment has them, so

@@ -46,6 +46,7 @@ class SteppedOptions(NamedTuple):
 
 class SteppedModel(TorchModel):
     _gets_closure = True
+    _packs_on_device = False
 
     def __init__(self, module: Module, optimizer: Optimizer, options: SteppedOptions,
                  ranks: Ranks) -> None:
@@ -180,6 +181,13 @@ class SteppedModel(TorchModel):
         device = next(iter(self._parameters().values())).device
         cache = DeviceCache(device, 4 * size // self._ranks.count, self._gpu_cache)
         self._packer = device_packer.DevicePacker(device, size, self._ranks, self._bus, cache)
+        if self._packs_on_device and plan.mode == "auto":
+            self._packer.connect()
+
+    def fetch(self, part: str) -> None:
+        if part == "parameters" and self._packs_on_device:
+            self._packer.drop_anchors(self._range_of(part))
+        super().fetch(part)
 
     @torch.no_grad()
     def prepare_packer(self, is_trusted: bool) -> bool:
