@@ -43,7 +43,8 @@ class Machine:
                                                  nn.Tanh(), nn.Linear(7, 1))
         self.module.register_buffer("batches", torch.zeros(()))
         if kind != PLAIN or ranks > 1:
-            dist.init_process_group("gloo", f"file://{store}", rank=rank, world_size=ranks)
+            dist.init_process_group("gloo", store and f"file://{store}", rank=rank,
+                                    world_size=ranks)
         if kind == DDP:
             self.model = nn.parallel.DistributedDataParallel(self.module)
         if kind == FSDP:

@@ -25,6 +25,7 @@ from size.peer import Setting
 from size.supervisor import Supervisor
 
 _COPIED = 2**26  # values; too many for the CPU's cache
+_STEPS_FOR_A_MILLION = 0.8  # parameters; periods, saves and downloads all grow with the model
 
 
 def _parse() -> argparse.Namespace:
@@ -35,7 +36,7 @@ def _parse() -> argparse.Namespace:
     add("--dtype", choices=("float32", "bfloat16", "float16"), default="float32", help=default)
     add("--peers", type=at_least(2, int), default=2, help=default)
     add("--step-seconds", type=at_least(0.001, float), default=0.5, help=default)
-    add("--steps", type=at_least(8, int), default=100, help=default)
+    add("--steps", type=at_least(8, int), help="default: 100, or more for over 125 millions")
     add("--mbit", type=at_least(1, float), help="each peer's bandwidth= in Mbit/s; default: none")
     add("--channels-last", action="store_true", help="convolution weights in that memory format")
     add("--fake-device", action="store_true",
@@ -44,10 +45,13 @@ def _parse() -> argparse.Namespace:
     add("--replace", action="store_true",
         help="save checkpoints in $TMPDIR, and then kill and replace a peer. The figures include "
              "all that")
+    add("--resume", action="store_true", help="the same, but kill and restart all peers")
     add("--timeout", type=at_least(1, float), default=600.0,
         help=f"seconds without a step after which the run fails; {default}")
     add("--json", action="store_true", help="print JSON instead of a table")
-    return parser.parse_args()
+    options = parser.parse_args()
+    options.steps = options.steps or max(100, round(_STEPS_FOR_A_MILLION * options.millions))
+    return options
 
 
 def _seconds_to_copy(parameters: int) -> float:

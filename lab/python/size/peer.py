@@ -34,6 +34,11 @@ class Setting(NamedTuple):
     channels_last: bool
     fake_device: bool
     replace: bool
+    resume: bool
+
+    @property
+    def saves(self) -> bool:
+        return self.replace or self.resume
 
     @property
     def parameters(self) -> int:
@@ -89,7 +94,7 @@ class Peer:
         options: dict[str, Any] = {"min_peers": setting.peers, "listen": "127.0.0.1:0"}
         if setting.mbit:
             options["bandwidth"] = "{0:.0f}/{0:.0f}".format(setting.mbit * 1e6 / 8)
-        if setting.replace:
+        if setting.saves:
             options["checkpoint_every"] = setting.steps * setting.step_seconds / _CHECKPOINTS
         with contextlib.redirect_stderr(InviteReader(lambda invite: self._tell("invite", invite))):
             return moshpit.Optimizer(self._model, torch.optim.SGD(self._model.parameters()),

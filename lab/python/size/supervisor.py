@@ -1,4 +1,4 @@
-"""Starts the peers as processes, replaces one if asked to, and collects what they have counted."""
+"""Starts the peers as processes, replaces some if asked to, and collects what they have counted."""
 
 import contextlib
 import json
@@ -64,7 +64,9 @@ class Supervisor:
     def run(self) -> dict[str, Outcome]:
         try:
             self._start()
-            if self._setting.replace:
+            if self._setting.resume:
+                self._restart_all()
+            elif self._setting.replace:
                 self._replace_last()
             while self._running():
                 self._listen()
@@ -74,7 +76,7 @@ class Supervisor:
         return {name: peer.told["outcome"] for name, peer in self._peers.items()}
 
     def _start(self) -> None:
-        run = str(self._folder) if self._setting.replace else None
+        run = str(self._folder) if self._setting.saves else None
         self._first = self._peers["peer 0"] = _Process(self._setting, 0, run)
         while not run:
             self._listen()
@@ -82,13 +84,22 @@ class Supervisor:
         for index in range(1, self._setting.peers):
             self._peers[f"peer {index}"] = _Process(self._setting, index, run)
 
-    def _replace_last(self) -> None:
+    def _await_checkpoint(self) -> None:
         told = self._first.told
         while "outcome" not in told and (told["progress"] < _EARLIEST_KILL or
                                          not any(self._folder.glob("*.checkpoint"))):
             self._listen()
         if not is_measured(told["progress"]):
             raise Failure("The first checkpoint came too late to replace a peer. Raise --steps.")
+
+    def _restart_all(self) -> None:
+        self._await_checkpoint()
+        while self._peers:
+            self._peers.popitem()[1].kill()
+        self._start()
+
+    def _replace_last(self) -> None:
+        self._await_checkpoint()
         self._peers.popitem()[1].kill()
         self._peers["replacement"] = _Process(self._setting, self._setting.peers, str(self._folder))
 
