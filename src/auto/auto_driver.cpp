@@ -17,10 +17,12 @@ void AutoDriver::after_batch(double samples) {
 
 void AutoDriver::exchange() {
   const Time now = host_.run().now;
+  training_.meter().training_paused({now, host_.waited_for_core()});
   std::size_t packed = 0;
   const Duration took =
       host_.measure(AutoHost::Side::training, [&] { packed = training_.exchange(now); });
   training_.meter().exchanged(took, packed);
+  training_.meter().training_resumed({host_.run().now, host_.waited_for_core()});
   if (training_.due_at(host_.run())) host_.wake_averaging_side();
 }
 

@@ -34,6 +34,8 @@ class AutoHost {
   virtual void beside_training(const std::function<void()>& work) { work(); }
   // Whether a core is idle, beside the caller's.
   virtual bool has_free_core() { return false; }
+  // For how long the calling thread has been ready to run without a core, in all.
+  virtual Duration waited_for_core() { return Duration{0}; }
   // AutoDriver::advance() has something to do.
   virtual void wake_averaging_side() = 0;
 

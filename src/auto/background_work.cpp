@@ -102,6 +102,7 @@ class BackgroundWork final : public TrainerWork, private AutoHost {
   Duration measure(Side side, const std::function<void()>& work) override;
   void beside_training(const std::function<void()>& work) override;
   bool has_free_core() override { return free_cores() > 0; }
+  Duration waited_for_core() override { return time_without_core(); }
   void wake_averaging_side() override { peer().step_bell().ring(); }
   void begin_step(StepRequest request) override {
     steps_.push_back(peer().average(std::move(request)));

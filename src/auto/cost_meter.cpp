@@ -24,11 +24,22 @@ void CostMeter::local_step_ended(Time now) {
   latest_local_step_ = now;
 }
 
+void CostMeter::training_paused(Clocks clocks) {
+  const std::optional<Clocks> began = std::exchange(resumed_, std::nullopt);
+  if (!began || clocks.waited < began->waited) return;  // or another thread has taken over
+  delayed_ +=
+      core_waits_.add(seconds(clocks.now - began->now), seconds(clocks.waited - began->waited));
+}
+
+// Other programs delay steps too, and no period helps against that.
 void CostMeter::exchanged(Duration took, std::size_t handed_over) {
   copied_ += took;
   handed_over_ += static_cast<double>(handed_over);
   if (handed_over_ < fragments_) return;
-  copying_.add(seconds(std::exchange(copied_, {})) * fragments_ / std::exchange(handed_over_, 0));
+  const double handed = std::exchange(handed_over_, 0);
+  const double delay = std::exchange(delayed_, 0) * fragments_ / handed;
+  copying_.add(seconds(std::exchange(copied_, {})) * fragments_ / handed +
+               std::min(delay, working_.median()));
 }
 
 // The member that has left may have set the pace.
@@ -53,6 +64,7 @@ void CostMeter::step_ended(const StepOutcome& outcome, Duration computing) {
   const RoundReport& round = outcome.report.rounds.back();
   const auto bytes = static_cast<double>(std::max(round.bytes_sent, round.bytes_received));
   computing += round.phases.codec + round.phases.sum;
+  working_.add(fragments_ * seconds(computing));
   computing_.add(has_free_core_ ? 0 : fragments_ * seconds(computing));
   if (bytes == 0 || round.outcome != RoundOutcome::averaged || review.has_listened) return;
   // A round also waits for other members, which report their links themselves.

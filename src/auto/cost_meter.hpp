@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "auto/core_waits.hpp"
 #include "auto/recent_values.hpp"
 #include "base/costs.hpp"
 #include "moshpit/peer.hpp"
@@ -16,7 +17,16 @@ class CostMeter {
  public:
   explicit CostMeter(std::uint32_t fragments) : fragments_(fragments) {}
 
+  // Of the training thread.
+  struct Clocks {
+    Time now{};
+    Duration waited{0};  // for a core, so far
+  };
+
   void local_step_ended(Time now);
+  // Around the caller's own work between two exchanges.
+  void training_resumed(Clocks clocks) { resumed_ = clocks; }
+  void training_paused(Clocks clocks);
   // The training thread took so long for an exchange in which it handed over so many fragments.
   void exchanged(Duration took, std::size_t handed_over);
   // `computing`: the time that it took to begin and to settle a step.
@@ -51,9 +61,13 @@ class CostMeter {
   Duration longest_local_step_{0};
   Duration copied_{0};  // since copying_ last got a value
   double handed_over_ = 0;
+  double delayed_ = 0;  // in the same time, the seconds that steps have lost for want of a core
+  std::optional<Clocks> resumed_;
+  CoreWaits core_waits_;
   RecentValues local_steps_{few};
   RecentValues copying_{few};
   RecentValues steps_{several};
+  RecentValues working_{several};  // on other threads
   RecentValues computing_{several};
   RecentValues latency_{several};
   RecentValues sending_{several};

@@ -9,7 +9,7 @@ namespace moshpit {
 // Times are in seconds. All but the first are those of one period.
 struct Costs {
   double local_step = 0;  // 0: unknown
-  double copying = 0;     // on the training thread
+  double copying = 0;     // lost by the training thread, to passes and for want of a core
   double computing = 0;   // on other threads, if no core is free
   double latency = 0;     // in which the link is idle
   double sending = 0;     // for each bit that a value has; 0: unknown

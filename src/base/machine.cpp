@@ -108,6 +108,14 @@ std::size_t free_cores() {
   return free_cores(cores, "");
 }
 
+// The file has the thread's time on a core, its time in the run queue, and its turns.
+std::chrono::nanoseconds time_without_core(const std::string& root) {
+  std::int64_t running = 0;
+  std::int64_t waiting = 0;
+  std::ifstream(root + "/proc/thread-self/schedstat") >> running >> waiting;
+  return std::chrono::nanoseconds(waiting);
+}
+
 void allow_many_links() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;

@@ -2,6 +2,7 @@
 // stands before /proc and /sys. Any thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -21,6 +22,9 @@ struct Cores {
 // How many of the allowed ones nothing runs on at this moment.
 std::size_t free_cores(Cores cores, const std::string& root);
 std::size_t free_cores();
+
+// For how long the calling thread has been ready to run without a core, in all; 0 if it is unknown.
+std::chrono::nanoseconds time_without_core(const std::string& root = "");
 
 // Each link takes a descriptor. Systems begin with 1,024 and allow a process more if it asks.
 void allow_many_links();

@@ -41,6 +41,11 @@ TEST_F(MachineLimits, ItsSwapCounts) {
             8'100U);
 }
 
+TEST_F(MachineLimits, AThreadsTimeWithoutACoreIsZeroIfItIsUnknown) {
+  EXPECT_EQ(time_without_core(with("proc/loadavg", "")).count(), 0);
+  EXPECT_EQ(time_without_core(with("proc/thread-self/schedstat", "900 40 3\n")).count(), 40);
+}
+
 TEST_F(MachineLimits, ACpuQuotaCountsInWholeCores) {
   const std::size_t all = allowed_cores(with("proc/self/cgroup", "3:cpu,cpuacct:/job\n0::/job\n"));
   EXPECT_EQ(allowed_cores(with("sys/fs/cgroup/job/cpu.max", "max 100000\n")), all);
