@@ -1,6 +1,5 @@
 #include "auto/auto_checkpoint.hpp"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -11,14 +10,14 @@ namespace moshpit {
 namespace {
 
 // The anchors, and the model's own buffers if they are sound.
-ValueStream anchors_and_buffers(AutoTraining& training, const RunPlan& plan,
-                                const TrainedModel& model, bool is_sound) {
+std::vector<Values> anchors_and_buffers(AutoTraining& training, const RunPlan& plan,
+                                        const TrainedModel& model, bool is_sound) {
   std::vector<Values> parts = training.state_to_offer();
   if (is_sound) {
     parts.resize(plan.fragments);
     parts.emplace_back(std::vector(model.statistics.begin(), model.statistics.end()));
   }
-  return [parts](const ValueSink& sink) { std::ranges::for_each(parts, sink); };
+  return parts;
 }
 
 }  // namespace
@@ -34,11 +33,14 @@ CheckpointSource checkpoint_of(AutoTraining& training, const TrainedModel& model
     fetched(plan, model, model.parameters)(sink);
     sink(model.statistics);
   };
-  const ValueStream shared_state = anchors_and_buffers(training, plan, model, is_sound);
   // From the shared state, a peer that returns soon needs only the results that it has missed.
   const bool has_both = is_sound && training.shares_its_state();
-  add_section(source, state_section, plan.elements,
-              is_sound && !has_both ? own_state : shared_state);
+  if (is_sound && !has_both) {
+    add_section(source, state_section, plan.elements, own_state);
+  } else {
+    add_state_in_parts(source, anchors_and_buffers(training, plan, model, is_sound),
+                       fragment_at(plan, training.steps_begun() + 1));
+  }
   if (has_both) {
     source.head.notes.emplace_back(period_samples_note,
                                    std::to_string(training.timetable().latest_batch()));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <numeric>
 #include <span>
 
@@ -40,6 +41,23 @@ ValueStream stream_of_section(const Checkpoint& checkpoint, const Checkpoint::Se
 
 }  // namespace
 
+void add_state_in_parts(CheckpointSource& source, std::vector<Values> parts, std::size_t next) {
+  const auto held = std::make_shared<std::vector<Values>>(std::move(parts));
+  std::size_t size = 0;
+  for (const Values& part : *held) size += part.size();
+  source.head.sections.push_back({state_section, {}});
+  source.sizes.push_back(size);
+  source.streams.emplace_back([held](const ValueSink& sink) {
+    for (const Values& part : *held) stream_of_copy(part)(sink);
+  });
+  source.stage_state = [held, next, size] {
+    for (std::size_t i = 0; i < held->size() && size >= SpillFile::smallest_state; ++i) {
+      Values& part = (*held)[(next + i) % held->size()];
+      if (!part.empty()) part = SpillFile::write(part.size(), stream_of(part)).value_or(part);
+    }
+  };
+}
+
 CheckpointSource source_of(const Checkpoint& checkpoint) {
   CheckpointSource source;
   source.head = {checkpoint.plan, checkpoint.run, checkpoint.step, checkpoint.local_steps, {},
@@ -75,11 +93,14 @@ Checkpoint collected(const CheckpointSource& source) {
   return checkpoint;
 }
 
-CheckpointSource staged(CheckpointSource source) {
+CheckpointSource staged(const CheckpointSource& source) {
   CheckpointSource copy{source.head, {}, source.sizes};
   for (std::size_t i = 0; i < source.streams.size(); ++i) {
-    copy.streams.push_back(stream_of_copy(SpillFile::copy(source.sizes[i], source.streams[i])));
-    source.streams[i] = {};  // it may hold values that averaging has replaced meanwhile
+    const bool stages_itself = source.stage_state && source.head.sections[i].name == state_section;
+    if (stages_itself) source.stage_state();
+    const ValueStream& stream = source.streams[i];
+    copy.streams.push_back(
+        stages_itself ? stream : stream_of_copy(SpillFile::copy(source.sizes[i], stream)));
   }
   copy.has_failed = [failed = source.has_failed()] { return failed; };
   return copy;

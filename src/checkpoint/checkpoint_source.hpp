@@ -22,7 +22,13 @@ struct CheckpointSource {
   // Whether a stream has given values that are not the model's.
   std::function<bool()> has_failed = [] { return false; };
   std::function<bool()> is_superseded = [] { return false; };  // as in CheckpointExtras
+  // Set if the section "state" is made of shared values. It is called instead of copying them.
+  std::function<void()> stage_state{};
 };
+
+// Adds the section "state". Averaging goes on replacing its parts, beginning with `next`. When they
+// are staged, they go to files in that order, so that few are in memory beside their successors.
+void add_state_in_parts(CheckpointSource& source, std::vector<Values> parts, std::size_t next);
 
 // Requires: the checkpoint outlives the source.
 CheckpointSource source_of(const Checkpoint& checkpoint);
@@ -34,7 +40,7 @@ void unmap_spilled(const Checkpoint& checkpoint);
 Checkpoint collected(const CheckpointSource& source);
 // A copy that depends on nothing else, and that any thread may read. Large sections lie in
 // temporary files.
-CheckpointSource staged(CheckpointSource source);
+CheckpointSource staged(const CheckpointSource& source);
 
 // What one pass over the streams has found.
 struct CheckpointScan {

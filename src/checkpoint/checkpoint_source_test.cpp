@@ -9,6 +9,7 @@
 #include <limits>
 #include <string>
 
+#include "base/shared_draft.hpp"
 #include "base/spill_file.hpp"
 #include "checkpoint/checkpoint_folder.hpp"
 
@@ -108,6 +109,17 @@ TEST_F(StreamedCheckpoint, KeepsItsValuesOnceItIsStaged) {
   const CheckpointSource copy = staged(in_pieces());
   checkpoint().sections[0].values[0] = 5;
   EXPECT_EQ(load_checkpoint(save(copy).value()).value(), before);
+}
+
+TEST(StateInParts, IsStagedWithoutTheMemoryOfItsParts) {
+  const std::vector<Values> parts{std::vector(SpillFile::smallest_state, 1.0F), Values{2, 3}, {}};
+  CheckpointSource source;
+  add_state_in_parts(source, parts, 1);
+  const CheckpointSource copy = staged(source);
+  EXPECT_TRUE(SharedDraft::is_free(parts[0]) && SharedDraft::is_free(parts[1]));
+  std::vector<float> wanted = parts[0].copied();
+  wanted.insert(wanted.end(), {2, 3});
+  EXPECT_TRUE(collected(copy).find(state_section)->values == wanted);
 }
 
 TEST_F(StreamedCheckpoint, IsRefusedIfTheModelCouldNotBeRead) {

@@ -107,7 +107,7 @@ TakenCheckpoint Trainer::take_checkpoint(bool copies, const CheckpointExtras& ex
   for (const auto& [name, values] : extras.sections) {
     add_section(source, name, values.size(), stream_of(values));
   }
-  if (copies) source = staged(std::move(source));
+  if (copies) source = staged(source);
   source.is_superseded = extras.is_superseded;
   work_->clock().add(TimeUse::checkpoints, RealLoop::now() - began);
   GoodputClock* const clock = copies ? nullptr : &work_->clock();
