@@ -13,6 +13,8 @@ constexpr double least_share_of_samples = 0.1;
 constexpr std::uint64_t first_steps = 3;
 // A single round must be so many times faster than the agreed costs, to be believed.
 constexpr double beyond_noise = 4;
+// A lone peer's packs copy the weights, which then wait for their turns.
+constexpr std::uint32_t most_packed_alone = 4;
 
 }  // namespace
 
@@ -68,7 +70,8 @@ FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
     const std::uint64_t latest = turns_[fragment].steps;
     const bool is_expected = change.steps_ahead() > (change.drifts() ? latest / 2 : 2 * latest) ||
                              change.steps_waiting() > 0;
-    const bool is_near = is_outside ? ahead == 1 : start <= horizon || is_expected;
+    const bool has_room = !agreed_ || has_company() || ahead <= most_packed_alone;
+    const bool is_near = is_outside ? ahead == 1 : has_room && (start <= horizon || is_expected);
     // While a step is late or put off, its fragment is packed again, ever less often.
     due[fragment] =
         is_near && (change.drifts() ? 12 : 3) * change.steps_ahead() > change.steps_waiting();

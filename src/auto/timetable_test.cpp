@@ -36,6 +36,25 @@ TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
   EXPECT_TRUE(timetable.fragments_due(Time{} + 2s, false)[0]);
 }
 
+TEST(Timetable, ALonePeerPacksOnlyTheNextFewFragments) {
+  for (const bool has_company : {false, true}) {
+    RunPlan plan;
+    plan.mode = TrainingMode::automatic;
+    plan.fragments = 16;
+    std::vector changes(16, OwnChange({}, {}, {}));
+    Timetable timetable(plan, changes, 0);
+    Review review;
+    review.provenance.tempo.emplace().costs.has_company = has_company;
+    StepOutcome outcome;
+    outcome.report.rounds.resize(1);
+    outcome.review = std::make_shared<const Review>(review);
+    timetable.turn_begins(0, {});
+    timetable.turn_ended(outcome, 0s);
+    for (OwnChange& change : changes) change.local_step_ended();
+    EXPECT_EQ(timetable.fragments_due({}, false), FragmentSet(has_company ? 0xffff : 0b11110));
+  }
+}
+
 TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
   for (const bool drifts : {false, true}) {
     RunPlan plan;

@@ -35,6 +35,10 @@ struct Allocation {
 
 }  // namespace
 
+void give_back_pages(std::span<float> values) {
+  advise(values.data(), values.size(), small_page(), MADV_DONTNEED);
+}
+
 SharedDraft::SharedDraft(std::size_t size) : size_(size) {
   float* const memory = std::allocator<float>().allocate(size + 1);
   memory_.reset(memory, Allocation{memory, size});

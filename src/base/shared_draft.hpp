@@ -11,6 +11,10 @@
 
 namespace moshpit {
 
+// For values that are about to be freed. The allocator would keep their pages for this thread
+// alone, while others take new ones. Whole pages among them become zeros.
+void give_back_pages(std::span<float> values);
+
 class SharedDraft {
  public:
   SharedDraft() = default;  // of nothing

@@ -30,6 +30,13 @@ TEST(Values, CopiesAreTheSameMemoryAndOutliveTheOriginal) {
   EXPECT_NE(copy, (Values{1, 2}));
 }
 
+TEST(GiveBackPages, LeavesTheNeighboursAlone) {
+  std::vector<float> values(std::size_t{1} << 18, 1.0F);
+  give_back_pages(std::span(values).subspan(1, values.size() - 2));
+  EXPECT_EQ(values[values.size() / 2], 0);
+  EXPECT_EQ(values.front() + values.back(), 2);
+}
+
 TEST(Values, TakeAVectorOverAndGiveACopy) {
   std::vector<float> vector(size, 1.0f);
   const float* const memory = vector.data();

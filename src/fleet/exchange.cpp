@@ -38,6 +38,7 @@ Exchange::Exchange(Lineup lineup, StepValues values, std::optional<Upload> uploa
     owners_.expect(owner(chunk), !lineup_.is_in_own_site(owner(chunk)));
   }
   if (!upload_) return;
+  values_.make_room_for(slices_[lineup_.self()].chunks);
   upload_->send(lineup_, &values_, part_size_, letters_);
   as_owner_ = collector_for(true, lags.of_contributions);
   as_deputy_ = collector_for(false, lags.of_site);

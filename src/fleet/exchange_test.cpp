@@ -130,6 +130,13 @@ TEST_F(FourMembers, TheResidualOfAnOwnerWithoutWeightIsAddedToTheMean) {
   EXPECT_LT(norm_of(memories[2].residuals[2].values) / 16, 0.05);
 }
 
+TEST_F(FourMembers, TheResidualOfANewChunkReplacesThatOfAFormerOne) {
+  memories[2].residuals[0] = memories[2].residuals[1] = {std::vector(256, 0.5F), 0, true};
+  run({1, 1, 1, 1});
+  EXPECT_EQ(memories[2].residuals.size(), 2U);
+  EXPECT_TRUE(memories[2].residuals.contains(2));
+}
+
 TEST_F(FourMembers, AnOwnerBoundsAMemberByWhatItSent) {
   ruling.verdict.members[3].norm_limit = 64;
   run({1, 1, 1, 1e6});

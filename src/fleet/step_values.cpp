@@ -6,6 +6,7 @@
 
 #include "base/fragments.hpp"
 #include "base/random.hpp"
+#include "base/shared_draft.hpp"
 #include "codec/codec.hpp"
 
 namespace moshpit {
@@ -49,8 +50,20 @@ StepValues::StepValues(const RunPlan& plan, std::uint64_t step, const Ruling& ru
     const double norm = margin_of_norm * verdict.norm_limit * weight / verdict.update_share;
     allowances_.push_back({weight, norm > 0 ? norm * norm : HUGE_VAL, verdict.gives_state});
   }
+  for (auto& [chunk, residual] : memory.residuals) {
+    if (!carry) give_back_pages(residual.values);
+  }
   std::erase_if(memory.residuals, [&](const auto& one) {
     return !carry || one.second.step + turns_of_a_residual * plan.fragments < step;
+  });
+}
+
+void StepValues::make_room_for(std::span<const std::uint32_t> owned) {
+  auto gained = std::ranges::count_if(owned, [this](std::uint32_t chunk) {
+    return chunk < change_.count() && !memory_->residuals.contains(chunk);
+  });
+  std::erase_if(memory_->residuals, [&](const auto& one) {
+    return one.second.is_owners && !std::ranges::binary_search(owned, one.first) && gained-- > 0;
   });
 }
 

@@ -55,6 +55,10 @@ class StepValues {
   const ChunkLayout& change() const { return change_; }
   Codec codec() const { return codec_; }
 
+  // For each of these chunks that is new to this member, it drops the residual of one that it owns
+  // no more. So a new division of the chunks takes no more memory. Requires: they are sorted.
+  void make_room_for(std::span<const std::uint32_t> owned);
+
   // This member's values. Empty if it has none, or they are not finite.
   PackedChunk own(std::size_t chunk, const StepVectors& vectors) const;
   // Whether foreign bytes fit the chunk, and are finite.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fragments.hpp"
 #include "base/norms.hpp"
 
 namespace moshpit {
@@ -16,8 +17,8 @@ constexpr std::size_t affordable_log = std::size_t{32} << 20;  // bytes
 constexpr std::size_t most_results = 1024;
 // A base costs a copy of the parameters, so it goes when hardly any log reaches back to it.
 constexpr std::uint64_t steps_of_a_base = 256;
-// Two periods of a small model, and half a period of a large one.
-constexpr std::uint64_t steps_until_seldom_needed = 8;
+// A healthy peer's notes release an anchor after the steps that overlap with its own, or one later.
+constexpr std::uint64_t steps_until_seldom_needed = most_steps_at_once + 2;
 
 }  // namespace
 

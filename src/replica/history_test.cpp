@@ -85,7 +85,7 @@ TEST_F(HistoryTest, OnlyTheAnchorsOfAMissingPeerAreSeldomNeeded) {
   links.silent = {other};
   steps_alone(3);
   EXPECT_EQ(seldom_needed(), 0U);
-  steps_alone(6);
+  steps_alone(3);
   EXPECT_EQ(seldom_needed(), 2U);
 }
 
