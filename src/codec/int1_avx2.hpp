@@ -77,17 +77,15 @@ inline constexpr float widened_unit = 0x1p-23F;
   }
 }
 
-// out = from + scale * flips * the transform. `flips` has the order of the registers.
-template <bool adds>
-[[gnu::target("avx2,fma"), gnu::always_inline]] inline void rotate_from_bits(
-    const std::byte* bits, float scale, const std::int8_t* flips, const float* from, float* out) {
-  __m256i rows[4];
+// flips * the transform. `flips` has the order of the registers.
+[[gnu::target("avx2"), gnu::always_inline]] inline void transform_block(const std::byte* bits,
+                                                                        const std::int8_t* flips,
+                                                                        __m256i* rows) {
   transform_each_row(bits, rows);
   butterfly(rows[0], rows[1]);
   butterfly(rows[2], rows[3]);
   butterfly(rows[0], rows[2]);
   butterfly(rows[1], rows[3]);
-  const __m256 unit = _mm256_set1_ps(scale * widened_unit);
 #pragma GCC unroll 4
   for (std::size_t i = 0; i < 4; ++i) {
     __m256i four = rows[i];
@@ -95,18 +93,46 @@ template <bool adds>
                            _mm256_shuffle_epi32(four, 0b10'11'00'01));
     four = _mm256_add_epi8(_mm256_sign_epi8(four, loaded(signs_of_stages[1].data())),
                            _mm256_shuffle_epi32(four, 0b01'00'11'10));
-    four = _mm256_sign_epi8(four, loaded(flips + 32 * i));
-#pragma GCC unroll 4
-    for (std::size_t row = 0; row < 4; ++row) {
-      const std::size_t at = 32 * i + 8 * row;
-      const __m256 values =
-          _mm256_cvtepi32_ps(_mm256_shuffle_epi8(four, loaded(widenings[row].data())));
-      if (adds && row % 2 == 0) look_ahead(from + at, 2 * bytes_ahead);
-      const __m256 more = adds ? _mm256_loadu_ps(from + at) : _mm256_setzero_ps();
-      _mm256_storeu_ps(out + at, _mm256_fmadd_ps(values, unit, more));
-    }
+    rows[i] = _mm256_sign_epi8(four, loaded(flips + 32 * i));
   }
 }
 
+// out = from + scale * transform_block().
+template <bool adds>
+[[gnu::target("avx2,fma"), gnu::always_inline]] inline void rotate_from_bits(
+    const std::byte* bits, float scale, const std::int8_t* flips, const float* from, float* out) {
+  __m256i rows[4];
+  transform_block(bits, flips, rows);
+  const __m256 unit = _mm256_set1_ps(scale * widened_unit);
+#pragma GCC unroll 16
+  for (std::size_t row = 0; row < 16; ++row) {
+    const __m256 values =
+        _mm256_cvtepi32_ps(_mm256_shuffle_epi8(rows[row / 4], loaded(widenings[row % 4].data())));
+    if (adds && row % 2 == 0) look_ahead(from + 8 * row, 2 * bytes_ahead);
+    const __m256 more = adds ? _mm256_loadu_ps(from + 8 * row) : _mm256_setzero_ps();
+    _mm256_storeu_ps(out + 8 * row, _mm256_fmadd_ps(values, unit, more));
+  }
+}
+
+namespace avx512 {
+
+// The same, two rows at a time.
+template <bool adds>
+[[gnu::target("avx2,avx512f,avx512bw"), gnu::always_inline]] inline void rotate_from_bits(
+    const std::byte* bits, float scale, const std::int8_t* flips, const float* from, float* out) {
+  __m256i rows[4];
+  transform_block(bits, flips, rows);
+  const __m512 unit = _mm512_set1_ps(scale * widened_unit);
+#pragma GCC unroll 8
+  for (std::size_t row = 0; row < 16; row += 2) {
+    const __m512 values = _mm512_cvtepi32_ps(_mm512_shuffle_epi8(
+        _mm512_broadcast_i64x4(rows[row / 4]), _mm512_loadu_si512(&widenings[row % 4])));
+    if (adds) look_ahead(from + 8 * row, 2 * bytes_ahead);
+    const __m512 more = adds ? _mm512_loadu_ps(from + 8 * row) : _mm512_setzero_ps();
+    _mm512_storeu_ps(out + 8 * row, _mm512_fmadd_ps(values, unit, more));
+  }
+}
+
+}  // namespace avx512
 }  // namespace moshpit::int1_avx2
 // NOLINTEND(portability-simd-intrinsics, *-avoid-c-arrays)

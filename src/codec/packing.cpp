@@ -10,6 +10,7 @@
 #include "codec/chunk_packer.hpp"
 #include "codec/few_bits.hpp"
 #include "codec/int4.hpp"
+#include "codec/look_ahead.hpp"
 #include "codec/zero_masks.hpp"
 
 namespace moshpit {
@@ -107,8 +108,10 @@ double packed_squares(const ChunkShape& shape, Codec codec, ByteView bytes) {
   double squares = 0;
   for (const Stretch& one : stretches_of(shape)) {
     const std::size_t padded = one.padded();
-    for (std::size_t first = 0; first < padded; first += layout.values) {
-      const double scale = scale_at(codec, bytes.subspan(first / layout.values * layout.stride));
+    look_ahead(bytes.data());
+    for (std::size_t first = 0, at = 0; first < padded;
+         first += layout.values, at += layout.stride) {
+      const double scale = scale_at(codec, bytes.subspan(at));
       const std::size_t rotated =
           std::min(Rotation::block, padded - first + first % Rotation::block);
       squares +=

@@ -158,7 +158,11 @@ bool to_int1_here(std::span<const float> values, const float* signs, std::byte* 
 }
 
 #if HWY_ARCH_X86 && HWY_TARGET <= HWY_AVX2
+#if HWY_TARGET <= HWY_AVX3
+using int1_avx2::avx512::rotate_from_bits;
+#else
 using int1_avx2::rotate_from_bits;
+#endif
 HWY_INLINE const std::int8_t* signs_of(const Rotation& rotation) { return rotation.flips().data(); }
 #else
 HWY_INLINE const float* signs_of(const Rotation& rotation) { return rotation.signs().data(); }
@@ -204,6 +208,7 @@ HWY_INLINE void rotate_from_bits(const std::byte* bits, float scale, const float
 void from_int1_here(const std::byte* encoded, float factor, const Rotation& rotation,
                     const float* from, std::span<float> out) {
   for (std::size_t i = 0; i < out.size(); i += Rotation::block, encoded += int1_size) {
+    look_ahead(encoded, bytes_ahead / 2);
     const float scale = Rotation::exact_scale(factor * load_few_bits_scale(encoded));
     const std::byte* const bits = encoded + sizeof(std::uint16_t);
     if (from == nullptr) {

@@ -12,7 +12,20 @@ namespace {
 constexpr std::uint32_t word_bits = 32;
 using MaskWords = std::array<std::uint32_t, Rotation::block / word_bits>;
 
+// The usual case, for whole words. In a count, each addition would wait for the one before.
+bool has_no_zero(std::span<const float> values) {
+  if (values.size() % word_bits != 0) return false;
+  decltype(EightFloats{} == 0) found{};
+  for (std::size_t i = 0; i < values.size(); i += word_bits) {
+    const UnalignedFloats* const rows = eight_at(&values[i]);
+    found |= ((rows[0] == 0) | (rows[1] == 0)) | ((rows[2] == 0) | (rows[3] == 0));
+  }
+  return (found[0] | found[1] | found[2] | found[3] | found[4] | found[5] | found[6] | found[7]) ==
+         0;
+}
+
 bool has_some_zeros(std::span<const float> values) {
+  if (has_no_zero(values)) return false;
   std::uint32_t count = 0;
 #pragma GCC unroll 4
   for (const float value : values) count += value == 0 ? 1 : 0;
