@@ -49,6 +49,17 @@ TEST_F(TypedPath, IsRefusedIfItCannotBeExpanded) {
   EXPECT_NE(typed_path("~/a").error().message().find("HOME is not set"), std::string::npos);
 }
 
+TEST_F(TypedPath, IsNoUrl) {
+  std::filesystem::create_directories("s3:/bucket");
+  setenv("HOME", "gs://bucket", 1);
+  for (const char* text : {"s3://bucket", "s3:/bucket", "$HOME/job"}) {
+    EXPECT_FALSE(typed_path(text).ok()) << text;
+  }
+  for (const char* text : {"./s3://bucket", "a/b://c", "c:/runs", "run:1/a", "runs"}) {
+    EXPECT_TRUE(typed_path(text).ok()) << text;
+  }
+}
+
 TEST_F(TypedPath, FindsWhatIsStoredUnderTheLiteralName) {
   std::filesystem::create_directories("~/a");
   EXPECT_EQ(typed_path("~/a").value(), "~/a");

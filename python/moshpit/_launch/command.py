@@ -72,7 +72,7 @@ def _checked(parse: Callable[[str], Any]) -> Callable[[str], Any]:
 def _job(command: list[str], given: argparse.Namespace, folder: Path, index: int) -> Job:
     options = {name: value for name in OPTIONS if (value := getattr(given, name))}
     for name in options.keys() & {"run", "checkpoints"}:  # a script may change its folder
-        if name != "run" or environment.is_folder(options[name]):
+        if environment.is_folder(options[name]) if name == "run" else "://" not in options[name]:
             options[name] = os.path.abspath(os.path.expanduser(options[name]))
     variables = dict(os.environ)
     if given.peers > 1:
