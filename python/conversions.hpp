@@ -45,6 +45,9 @@ class Unlocked {
 // With the names of arguments where the library names the program's options.
 std::string in_words_of_python(std::string sentence);
 
+// Throws what has interrupted this thread's transfer to or from a bucket, if anything has.
+void rethrow_interruption();
+
 // Raises moshpit.Error.
 [[noreturn]] void raise(const Error& error);
 

@@ -71,6 +71,7 @@ static const char* name_of_cause(ErrorCause cause) {
 }
 
 void raise(const Error& error) {
+  rethrow_interruption();
   const py::object type = py::module_::import("moshpit").attr("Error");
   const std::string message = in_words_of_python(error.message());
   PyErr_SetObject(type.ptr(),
@@ -216,4 +217,5 @@ PYBIND11_MODULE(_moshpit, module) {
   moshpit::add_weights(module);
   moshpit::add_lifecycle(module);
   moshpit::add_owner(module);
+  moshpit::add_buckets();
 }

@@ -331,8 +331,9 @@ void add_peer(py::module_& module) {
   module.def("_invite_in", [](const py::bytes& text) {
     return value_or_raise(Invite::parse(std::string(text))).text();
   });
-  module.def("_typed_path", [](const std::filesystem::path& path) {
-    return std::filesystem::path(value_or_raise(typed_path(path.string())));
+  module.def("_typed_path_or_url", [](const std::filesystem::path& path) -> py::object {
+    const std::string place = value_or_raise(typed_path_or_url(path.string()));
+    return is_url(place) ? py::str(place) : py::cast(std::filesystem::path(place));
   });
   ::on_exit(&end_under_peers, nullptr);
   using MayBlock = py::call_guard<Unlocked>;

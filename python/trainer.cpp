@@ -187,14 +187,14 @@ RunPlan plan_with(py::object model, TrainingMode mode, const py::kwargs& fields)
 
 Result<std::string> save(const std::filesystem::path& folder, const Checkpoint& checkpoint,
                          std::size_t keep) {
-  const auto path = typed_path(folder.string());
+  const auto path = typed_path_or_url(folder.string());
   if (!path) return path.error();
   return save_checkpoint(*path, checkpoint, keep);
 }
 
 Result<std::string> save_from(const std::filesystem::path& folder, PythonTrainer& trainer,
                               std::size_t keep) {
-  const auto path = typed_path(folder.string());
+  const auto path = typed_path_or_url(folder.string());
   if (!path) return path.error();
   return trainer.work([&] { return trainer.trainer().save_checkpoint(*path, keep); });
 }
@@ -204,10 +204,10 @@ Result<std::string> save_from(const std::filesystem::path& folder, PythonTrainer
 py::tuple take_checkpoint(PythonTrainer& self, bool copies,
                           const decltype(Checkpoint::notes)& notes,
                           const std::map<std::string, py::array_t<float>>& sections,
-                          bool has_only_weights) {
+                          bool has_only_weights, bool keeps_older) {
   const auto is_superseded = std::make_shared<std::atomic<bool>>(false);
   CheckpointExtras extras{
-      notes, {}, [is_superseded] { return is_superseded->load(); }, has_only_weights};
+      notes, {}, [is_superseded] { return is_superseded->load(); }, has_only_weights, keeps_older};
   for (const auto& [name, values] : sections) {
     extras.sections.emplace_back(name,
                                  std::span(values.data(), static_cast<std::size_t>(values.size())));
@@ -224,7 +224,7 @@ py::tuple take_checkpoint(PythonTrainer& self, bool copies,
 
 Checkpoint load_newest(const std::filesystem::path& folder) {
   auto loaded = value_or_raise(
-      load_newest_checkpoint(value_or_raise(typed_path(folder.string())), Loading::spilled));
+      load_newest_checkpoint(value_or_raise(typed_path_or_url(folder.string())), Loading::spilled));
   for (const std::string& sentence : loaded.skipped) {
     if (PyErr_WarnEx(PyExc_UserWarning, sentence.c_str(), 1) != 0) throw py::error_already_set();
   }

@@ -71,6 +71,9 @@ struct CheckpointExtras {
   // Leaves out the optimizer state and unshared work, where the mode can resume without them. That
   // is a quarter of the size with Adam, for a machine that may be killed soon.
   bool has_only_weights = false;
+  // Beyond `keep`, the save leaves older checkpoints at growing distances: the oldest, and for each
+  // one that goes, an earlier one that is at most twice as many steps behind.
+  bool keeps_older = false;
 };
 
 // A checkpoint that has been taken and is not saved yet: Trainer::take_checkpoint().

@@ -79,11 +79,11 @@ class Optimizer(Optimizers):
             of a gradient accumulation.
         keep_batch: The machines divide this batch among them, in batches() and epochs(). They
             then make the script's own `steps` together, each in less time.
-        run: A folder that all machines share and that gets the checkpoints, or an invite. The
-            default is $MOSHPIT_INVITE, or else a new run, whose invite is printed. With an invite
-            from `moshpit invite new`, the machines also agree on who starts or resumes the run.
-        checkpoints: A folder of this machine alone, for a run without a shared folder. The run
-            resumes from the newest checkpoint in it.
+        run: A folder or bucket ("s3://...") for all machines, which gets the checkpoints, or an
+            invite. The default is $MOSHPIT_INVITE, or else a new run, whose invite is printed. With
+            an invite from `moshpit invite new`, the machines agree on who starts or resumes it.
+        checkpoints: Where a run with an invite saves and resumes: a folder of this machine alone,
+            or a bucket for all. keep_older=True also keeps older checkpoints, at growing distances.
         scheduler: A scheduler of the inner optimizer, or a function that takes the inner optimizer
             and returns one; or a list. See follow().
         max_grad_norm: Clips the gradient that the step takes: in collective mode, the mean.

@@ -6,15 +6,15 @@ import math
 import os
 import threading
 import time
-from typing import Any, Callable, Dict, NamedTuple, Optional, Set, Tuple, Union
+from typing import Any, Callable, NamedTuple, Optional, Set, Tuple, Union
 
 from moshpit import Error
 from moshpit._base.waiting import interruptibly
 from moshpit._folder import files
 from moshpit._folder.checkpoints import Checkpoints, Taken, name_of
 from moshpit._folder.peers import MISSED_HEARTBEATS, Heartbeat, Presence, Registry, have_all_left
-from moshpit._moshpit import (
-    Checkpoint, Peer, RunPlan, Trainer, _Course, _decide, _fit_checkpoint, _typed_path)
+from moshpit._folder.turns import Turns
+from moshpit._moshpit import Checkpoint, Peer, RunPlan, Trainer, _Course, _decide, _fit_checkpoint
 
 _log = logging.getLogger("moshpit")
 
@@ -24,7 +24,7 @@ _LAST_CALL = 2.0  # seconds for an answer from a run whose peers have all record
 
 
 class SharedFolder:
-    """A folder that all machines share, such as on NFS. Every machine runs the same script:
+    """A folder that all machines share, on NFS or in a bucket. Every machine runs one script:
 
     folder = moshpit.SharedFolder("/shared/my-run")
     peer, checkpoint = folder.take_part(plan)
@@ -51,7 +51,7 @@ class SharedFolder:
         """
         if not 0 < refresh < math.inf:
             raise Error("invalid_argument", "`refresh` must be a positive number of seconds.")
-        self.folder = _typed_path(folder).absolute()
+        self.folder = files.place_of(folder)
         self._refresh = refresh
         self._timeout = MISSED_HEARTBEATS * refresh
         self._registry = Registry(self.folder)
@@ -59,8 +59,7 @@ class SharedFolder:
         self._checkpoints = Checkpoints(self.folder, self._registry, refresh)
         self._presence: Optional[Presence] = None
         self._kept_at = time.monotonic()
-        self._seen: Dict[int, int] = {}  # checkpoints, and when each was written
-        self._seen_again = 0  # so many times without a change
+        self._turns = Turns(self._checkpoints)
 
     def take_part(self, plan: RunPlan, *, changes_plan: bool = False,
                   **options: Any) -> Tuple[Peer, Optional[Checkpoint]]:
@@ -105,7 +104,7 @@ class SharedFolder:
         peer = self._peer()
         if peer is None or peer.has_left() or not trainer.has_state():
             return
-        if self._is_its_turn(peer):
+        if self._turns.is_up(peer):
             self._checkpoints.save(trainer, peer.run, wait=False)
         self._kept_at = time.monotonic()  # a slow save must not use up the next interval
 
@@ -148,14 +147,6 @@ class SharedFolder:
     def _peer(self) -> Optional[Peer]:
         return self._presence.peer() if self._presence else None
 
-    def _is_its_turn(self, peer: Peer) -> bool:
-        """The first of the peers saves. Where it does not, the next one steps in, and so on."""
-        with contextlib.suppress(OSError):
-            seen = self._checkpoints.listed()
-            self._seen_again = self._seen_again + 1 if seen == self._seen else 0
-            self._seen = seen
-        return self._seen_again >= 5 * sum(member.id < peer.id for member in peer.members())
-
     def _bear(self, error: OSError, failures: int) -> None:
         """Raises Error once the folder has failed for a whole timeout."""
         if failures == 1:
@@ -165,6 +156,8 @@ class SharedFolder:
         if is_denied or failures * self._refresh / 20 >= self._timeout:
             fix = ("Run all machines as one user, or give the folder to a group of their users "
                    "(chgrp -R GROUP, chmod -R g+rwX)." if is_denied else "Check the mount.")
+            if self._checkpoints.is_in_bucket:
+                fix = "Restart the script when the bucket answers."
             raise Error("io", f"Cannot use the shared folder {self.folder} ({error}), so this "
                               f"machine neither joins nor starts a run. {fix}") from error
 

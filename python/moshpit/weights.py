@@ -9,7 +9,8 @@ from torch import Tensor
 from torch.nn import Module
 
 from moshpit import Error, RunPlan
-from moshpit._moshpit import _load_file_or_newest, _typed_path, _weights_of
+from moshpit._folder.files import place_of
+from moshpit._moshpit import _load_file_or_newest, _weights_of
 from moshpit._state import extra_state, layout
 from moshpit._state.buffers import PositionalBuffers
 from moshpit._state.bus import Bus
@@ -22,7 +23,7 @@ def load_state_dict(folder: Union[str, "os.PathLike[str]"],
                     model: Optional[Module] = None) -> dict[str, Any]:
     """Returns the weights of a folder's newest good checkpoint, or of one checkpoint file.
 
-    model.load_state_dict(moshpit.load_state_dict("runs/gpt"))
+    model.load_state_dict(moshpit.load_state_dict("runs/gpt"))  # or "s3://bucket/gpt"
 
     The result has the parameters, persistent buffers and extra state under their names in
     state_dict(), on the CPU, with the dtypes of the run's first peer.
@@ -34,7 +35,7 @@ def load_state_dict(folder: Union[str, "os.PathLike[str]"],
     """
     if model is not None and not isinstance(model, Module):
         raise TypeError(f"`model` must be a torch.nn.Module, not {type(model).__name__}.")
-    checkpoint, has_names, skipped = _load_file_or_newest(_typed_path(folder))
+    checkpoint, has_names, skipped = _load_file_or_newest(str(place_of(folder)))
     for message in skipped:
         warnings.warn(message, stacklevel=2)
     by_position = [] if has_names or model is None else _positional_entries(model)

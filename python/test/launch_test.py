@@ -109,7 +109,7 @@ class OwnLoop(Commands):
 
     def test_what_cannot_be_right_stops_early(self):
         self.assert_refused([*LAUNCH, "--", *SCRIPT], "--epochs N")
-        self.assert_refused([*ALONE, "--checkpoints", "s3://bucket/job", "--", *SCRIPT], "is a URL")
+        self.assert_refused([*ALONE, "--checkpoints", "ftp://host/job", "--", *SCRIPT], "no bucket")
         self.assert_refused([*ALONE, "--", *SCRIPT, "counter"], r"lr_at\(run.steps_done\)")
         self.assert_refused([*ALONE, "--", *SCRIPT, "two-optimizers"], "more than one optimizer")
         self.assert_refused([*ALONE, "--", *SCRIPT, "list"], "from one DataLoader")

@@ -72,25 +72,33 @@ Result<std::string> expanded(const std::string& text) {
   return cannot_expand(text, "there is no user '" + user + "'");
 }
 
-// A path object leaves one of a URL's two slashes. A single letter is a drive.
+}  // namespace
+
+// A single letter is a drive.
 bool is_url(std::string_view path) {
   const std::size_t end = path.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789+");
   return end != std::string_view::npos && end > 1 && path.substr(end).starts_with(":/");
 }
 
-}  // namespace
+Error url_is_no_path(const std::string& url) {
+  return {ErrorCode::invalid_argument,
+          fmt::format("'{0}' is a URL, where a path on this machine is needed. Use a local or "
+                      "mounted folder, or write './{0}' for a folder of that name.",
+                      url)};
+}
 
-Result<std::string> typed_path(const std::string& text) {
+Result<std::string> typed_path_or_url(const std::string& text) {
   auto path = expanded(text);
-  if (path && is_url(*path)) {
-    return Error(ErrorCode::invalid_argument,
-                 fmt::format("'{0}' is a URL, where a path on this machine is needed. Use a local "
-                             "or mounted folder, or write './{0}' for a folder of that name.",
-                             *path));
-  }
+  if (path && is_url(*path)) return path;
   std::error_code unknown;
   const bool is_found = path && std::filesystem::exists(*path, unknown);
   if (!is_found && std::filesystem::exists(text, unknown)) return text;
+  return path;
+}
+
+Result<std::string> typed_path(const std::string& text) {
+  auto path = typed_path_or_url(text);
+  if (path && is_url(*path)) return url_is_no_path(*path);
   return path;
 }
 

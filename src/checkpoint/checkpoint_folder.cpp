@@ -242,6 +242,12 @@ Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file, L
   return checkpoint;
 }
 
+Result<CheckpointFolder> CheckpointFolder::at(const std::string& folder) {
+  const auto files = files_at(folder);
+  if (!files) return files.error();
+  return CheckpointFolder(**files, folder);
+}
+
 Result<std::string> CheckpointFolder::save(const CheckpointSource& source, std::size_t keep) {
   const Checkpoint& checkpoint = source.head;
   if (keep == 0) {
@@ -268,7 +274,7 @@ Result<std::string> CheckpointFolder::save(const CheckpointSource& source, std::
     return written.error();
   }
   if (auto done = files_.sync_folder(folder_); !done) return done.error();
-  if (auto done = remove_old(retention, keep); !done) return done.error();
+  if (auto done = remove_old(retention, keep, source.keeps_older); !done) return done.error();
   return path(name);
 }
 
@@ -400,12 +406,13 @@ Result<void> CheckpointFolder::move_away_before(std::uint64_t rollback, const Ru
 }
 
 // Never the one that was just written: it may be older than others that are spoilt.
-Result<void> CheckpointFolder::remove_old(const Retention& retention, std::size_t keep) {
+Result<void> CheckpointFolder::remove_old(const Retention& retention, std::size_t keep,
+                                          bool keeps_older) {
   const auto names = files_.names_in(folder_);
   if (!names) return names.error();
   std::vector<std::uint64_t> steps = retention.abandoned();
   const auto aside = steps.empty() ? std::nullopt : std::optional(steps.back());
-  for (const std::uint64_t step : retention.surplus(keep)) steps.push_back(step);
+  for (const std::uint64_t step : retention.surplus(keep, keeps_older)) steps.push_back(step);
   for (const std::uint64_t step : steps) {
     if (!std::ranges::binary_search(*names, name_for(step))) continue;  // it has made room
     const std::string file = file_of(step);
@@ -470,8 +477,8 @@ std::optional<Divergence> CheckpointFolder::divergence() {
 
 Result<std::string> save_checkpoint(const std::string& folder, const Checkpoint& checkpoint,
                                     std::size_t keep) {
-  SystemFiles files;
-  return CheckpointFolder(files, folder).save(checkpoint, keep);
+  auto found = CheckpointFolder::at(folder);
+  return found ? found->save(checkpoint, keep) : found.error();
 }
 
 Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder) {
@@ -479,13 +486,13 @@ Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder) {
 }
 
 Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder, Loading loading) {
-  SystemFiles files;
-  return CheckpointFolder(files, folder).load_newest(loading);
+  auto found = CheckpointFolder::at(folder);
+  return found ? found->load_newest(loading) : found.error();
 }
 
 Result<Checkpoint> load_checkpoint(const std::string& file) {
-  SystemFiles files;
-  return read_checkpoint(files, file);
+  const auto files = files_at(file);
+  return files ? read_checkpoint(**files, file) : files.error();
 }
 
 }  // namespace moshpit

@@ -34,6 +34,8 @@ class CheckpointFolder {
   // The file system outlives it.
   CheckpointFolder(FileSystem& files, std::string folder)
       : files_(files), folder_(std::move(folder)) {}
+  // A path or a URL, as files_at() finds it.
+  static Result<CheckpointFolder> at(const std::string& folder);
 
   Result<std::string> save(const CheckpointSource& source, std::size_t keep);
   Result<std::string> save(const Checkpoint& checkpoint, std::size_t keep) {
@@ -63,7 +65,7 @@ class CheckpointFolder {
   };
   Attempt write(const std::string& file, const CheckpointSource& source,
                 const std::vector<StoredCheckpoint>& stored);
-  Result<void> remove_old(const Retention& retention, std::size_t keep);
+  Result<void> remove_old(const Retention& retention, std::size_t keep, bool keeps_older);
   std::string file_of(std::uint64_t step) const;
   std::string path(const std::string& name) const { return folder_ + "/" + name; }
 

@@ -22,6 +22,7 @@ struct CheckpointSource {
   // Whether a stream has given values that are not the model's.
   std::function<bool()> has_failed = [] { return false; };
   std::function<bool()> is_superseded = [] { return false; };  // as in CheckpointExtras
+  bool keeps_older = false;                                    // likewise
   // Set if the section "state" is made of shared values. It is called instead of copying them.
   std::function<void()> stage_state{};
 };

@@ -57,4 +57,9 @@ class SystemFiles final : public FileSystem {
   Result<void> sync_folder(const std::string& folder) override;
 };
 
+// Makes this process keep checkpoints at URLs in `files`, which outlives their use. Null ends that.
+void use_for_urls(FileSystem* files);
+// The file system of a path or URL. ErrorCode::invalid_argument if there is none for URLs.
+Result<FileSystem*> files_at(const std::string& place);
+
 }  // namespace moshpit

@@ -65,7 +65,23 @@ bool Retention::overwrites_last_good() const {
   return verdict.health == Health::diverged && verdict.last_good_step == step_;
 }
 
-std::vector<std::uint64_t> Retention::surplus(std::size_t keep) const {
+// Distances only grow, so the ratio between two neighbours that stay only falls.
+std::set<std::uint64_t> Retention::at_growing_distances() const {
+  std::vector<std::uint64_t> distances;
+  for (const StoredCheckpoint& one : others_) {
+    const bool is_usable = one.step < step_ && one.verdict().health != Health::diverged;
+    if (is_usable) distances.push_back(step_ - one.step);
+  }
+  std::set<std::uint64_t> steps;
+  for (std::size_t i = 0; i < distances.size(); ++i) {
+    const bool is_bridged = !steps.empty() && i + 1 < distances.size() &&
+                            step_ - *steps.rbegin() <= 2 * distances[i + 1];
+    if (!is_bridged) steps.insert(step_ - distances[i]);
+  }
+  return steps;
+}
+
+std::vector<std::uint64_t> Retention::surplus(std::size_t keep, bool keeps_older) const {
   const std::set<std::uint64_t> spared = watch_.protected_steps();
   std::vector<std::uint64_t> steps;
   for (const bool diverged : {true, false}) {  // a diverged file goes before any other
@@ -76,6 +92,10 @@ std::vector<std::uint64_t> Retention::surplus(std::size_t keep) const {
   }
   const std::size_t files = others_.size() + 1;
   steps.resize(std::min(steps.size(), files - std::min(files, keep)));
+  if (keeps_older) {
+    const std::set<std::uint64_t> older = at_growing_distances();
+    std::erase_if(steps, [&](std::uint64_t step) { return older.contains(step); });
+  }
   return steps;
 }
 

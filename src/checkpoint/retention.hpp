@@ -2,6 +2,7 @@
 //
 // The new checkpoint and the last good one before a divergence always stay. They count towards
 // `keep`, and the newest of the others fill what is left, so a folder has at most max(keep, 3).
+// CheckpointExtras::keeps_older adds at most two for each doubling of the run's length.
 #pragma once
 
 #include <cstddef>
@@ -44,9 +45,11 @@ class Retention {
   // or they would be taken for newer than the resumed run's checkpoints.
   const std::vector<std::uint64_t>& abandoned() const { return abandoned_; }
   // The other steps to remove once the new checkpoint is on the disk.
-  std::vector<std::uint64_t> surplus(std::size_t keep) const;
+  std::vector<std::uint64_t> surplus(std::size_t keep, bool keeps_older = false) const;
 
  private:
+  std::set<std::uint64_t> at_growing_distances() const;
+
   std::uint64_t step_;
   DivergenceWatch watch_;
   std::vector<std::uint64_t> abandoned_;

@@ -13,6 +13,7 @@
 #include "base/layout_lines.hpp"
 #include "checkpoint/divergence.hpp"
 #include "checkpoint/tensor_types.hpp"
+#include "moshpit/typed_path.hpp"
 
 namespace moshpit {
 namespace {
@@ -246,7 +247,9 @@ void transpose_floats(NamedTensor& matrix) {
 
 Result<LoadedCheckpoint> load_file_or_newest(const std::string& path) {
   std::error_code unknown;  // loading reports it
-  if (std::filesystem::is_directory(path, unknown)) return load_newest_checkpoint(path);
+  const bool is_folder =
+      is_url(path) ? !path.ends_with(".checkpoint") : std::filesystem::is_directory(path, unknown);
+  if (is_folder) return load_newest_checkpoint(path);
   auto checkpoint = load_checkpoint(path);
   if (!checkpoint) return checkpoint.error();
   return LoadedCheckpoint{*std::move(checkpoint), path, {}};

@@ -6,6 +6,7 @@
 #include "checkpoint/checkpoint_folder.hpp"
 #include "checkpoint/rollback_note.hpp"
 #include "moshpit/lifecycle.hpp"
+#include "moshpit/typed_path.hpp"
 #include "peer/personal_invite.hpp"
 #include "run/visit.hpp"
 #include "train/checkpoint_notes.hpp"
@@ -16,8 +17,11 @@ namespace {
 
 bool is_a_folder(const std::string& folder) {
   std::error_code unknown;
-  return std::filesystem::exists(folder, unknown);
+  return is_url(folder) || std::filesystem::exists(folder, unknown);
 }
+
+// The peer's loop writes orders, and must not wait for a bucket.
+std::string orders_folder_for(const std::string& folder) { return is_url(folder) ? "" : folder; }
 
 Result<LoadedCheckpoint> newest_if_any(const std::string& folder, Loading loading) {
   if (is_a_folder(folder)) return load_newest_checkpoint(folder, loading);
@@ -44,15 +48,15 @@ Result<LoadedCheckpoint> load_rollback(const std::string& file, std::uint64_t or
 
 Result<LoadedCheckpoint> newest_since_rollback(const Invite& invite, const std::string& folder,
                                                Loading loading) {
-  const OrderStore store(invite.run, folder);
+  const OrderStore store(invite.run, orders_folder_for(folder));
   const auto membership = membership_from(invite, store, "");
   if (!membership) return newest_if_any(folder, loading);  // entering the run gives that error
   const std::uint64_t rollback =
       decode_signed_orders(membership->ownership->orders).value_or(Orders()).rollback.order;
   if (rollback == 0) return newest_if_any(folder, loading);
   if (is_a_folder(folder)) {
-    SystemFiles files;
-    const auto moved = CheckpointFolder(files, folder).move_away_before(rollback, invite.run);
+    auto found = CheckpointFolder::at(folder);
+    const auto moved = found ? found->move_away_before(rollback, invite.run) : found.error();
     if (!moved)
       return Error(moved.error().code(), moved.error().message(), ErrorCause::rollback_failed);
   }
@@ -78,7 +82,7 @@ Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& inv
   auto loaded = newest_since_rollback(*invite, folder, loading);
   if (!loaded || noted_amount(loaded->checkpoint, finished_note) == 0) return loaded;
   // A machine whose run is complete would never meet the others, nor hear of a rollback.
-  const auto visit = Visit::open(*invite, folder);
+  const auto visit = Visit::open(*invite, orders_folder_for(folder));
   if (!visit) return loaded;
   const std::uint64_t known = (*visit)->orders().number;
   (*visit)->exchange_orders();

@@ -105,8 +105,8 @@ Result<void> fit_checkpoint(Checkpoint& checkpoint, const Peer& peer, std::uint6
   const bool is_lower = point.step < checkpoint.step && !point.is_finished;
   move_to(point, course->plan, checkpoint);
   if (!is_lower || folder.empty()) return {};
-  SystemFiles files;
-  return CheckpointFolder(files, folder).renumber(checkpoint);
+  auto found = CheckpointFolder::at(folder);
+  return found ? found->renumber(checkpoint) : found.error();
 }
 
 }  // namespace moshpit

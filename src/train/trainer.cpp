@@ -109,13 +109,14 @@ TakenCheckpoint Trainer::take_checkpoint(bool copies, const CheckpointExtras& ex
   }
   if (copies) source = staged(source);
   source.is_superseded = extras.is_superseded;
+  source.keeps_older = extras.keeps_older;
   work_->clock().add(TimeUse::checkpoints, RealLoop::now() - began);
   GoodputClock* const clock = copies ? nullptr : &work_->clock();
   const auto save = [source, clock, &peer = work_->peer()](const std::string& folder,
                                                            std::size_t keep) {
     const Time writing = RealLoop::now();
-    SystemFiles files;
-    auto file = CheckpointFolder(files, folder).save(source, keep);
+    auto found = CheckpointFolder::at(folder);
+    auto file = found ? found->save(source, keep) : found.error();
     if (file) peer.publish_checkpoint(source.head.step);
     if (clock != nullptr) clock->add(TimeUse::checkpoints, RealLoop::now() - writing);
     return file;

@@ -13,7 +13,9 @@ from moshpit import Error
 
 LAUNCH = "MOSHPIT_LAUNCH"  # the variable in which the command passes a Launch to its processes
 INVITE = re.compile(r"moshpit\d+:", re.IGNORECASE)
-ADDRESS = re.compile(r"[\w.-]+:\d+$|\w+://")
+BUCKET_SCHEMES = ("s3", "gs", "az")
+ADDRESS = re.compile(rf"[\w.-]+:\d+$|(?!({'|'.join(BUCKET_SCHEMES)}):)\w+://")
+URL = re.compile(r"[a-z0-9+]{2,}:/")
 
 # Of the latest Optimizer, for a script that has no name for it.
 has_joined = False
@@ -54,10 +56,12 @@ class Option(NamedTuple):
 
 
 OPTIONS = {
-    "run": Option("run", "FOLDER|INVITE", "A folder that all machines share, or an invite "
+    "run": Option("run", "FOLDER|URL|INVITE", "A folder or bucket for all machines, or an invite "
                   "(default: MOSHPIT_INVITE, or else a new run, whose invite is printed)"),
-    "checkpoints": Option("checkpoints", "FOLDER", "A folder of this machine alone, to save into "
-                          "and resume from, for a run without a shared folder"),
+    "checkpoints": Option("checkpoints", "FOLDER|URL", "Where a run with an invite saves and "
+                          "resumes: a folder of this machine alone, or a bucket for all machines"),
+    "keep_older": Option("keep-older", "", "Also keep older checkpoints, at growing distances",
+                         _truth),
     "min_peers": Option("min-peers", "N", "Wait for this many machines before training starts",
                         positive_integer),
     "listen": Option("listen", "[HOST:]PORT", "Address to listen on"),

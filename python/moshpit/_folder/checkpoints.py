@@ -4,6 +4,7 @@ import contextlib
 import logging
 import math
 import re
+import threading
 import time
 import warnings
 from collections.abc import Iterator
@@ -19,11 +20,14 @@ from moshpit._moshpit import (
     Peer,
     Trainer,
     _fit_checkpoint,
+    _take_checkpoint,
     load_newest_checkpoint,
     save_checkpoint,
 )
 
 _log = logging.getLogger("moshpit")
+
+_Load = Callable[[], Optional[Checkpoint]]
 
 KEPT = 2
 _ATTEMPTS = 3  # a file that fails so often is damaged, and not merely read at a bad moment
@@ -34,7 +38,7 @@ class Taken(NamedTuple):
     """A checkpoint that is not saved yet."""
 
     step: int
-    save: Callable[[Path, int], str]
+    save: Callable[[files.Place, int], str]
     is_last: bool = False  # of this machine, so there is no later chance
     is_final: bool = False  # of the run
 
@@ -44,9 +48,10 @@ def name_of(step: int) -> str:
 
 
 class Checkpoints:
-    """Saves and loads for one machine. One thread at a time uses it."""
+    """Saves and loads for one machine. Its threads take turns by the folder's lock."""
 
-    def __init__(self, folder: Path, registry: Registry, refresh: float) -> None:
+    def __init__(self, folder: files.Place, registry: Registry, refresh: float) -> None:
+        self.is_in_bucket = not isinstance(folder, Path)
         self._folder = folder
         self._registry = registry
         self._pause = refresh / 20
@@ -54,6 +59,7 @@ class Checkpoints:
         self._lock_timeout = max(refresh, _SHORTEST_LOCK_TIMEOUT)
         self._lock = files.Lock(registry.folder / "saving", self._lock_timeout)
         self._latest = registry.folder / "saved"  # the step of the last save, and "final"
+        self._uploading = threading.Thread()
         self._passed_over: dict[int, int] = {}  # diverged or corrupt, newer than the one loaded
 
     def listed(self) -> dict[int, int]:
@@ -82,12 +88,23 @@ class Checkpoints:
             time.sleep(min(self._pause, 0.2))
 
     def save(self, trainer: Trainer, run: str, *, wait: bool, final: bool = False) -> None:
-        """Like write(), but a failure is a warning."""
+        """Like write(), but a failure is a warning. Without `wait`, an upload has a thread."""
+        if wait or not self.is_in_bucket:
+            self._write_or_warn(Taken(
+                trainer.checkpoint_step(), lambda folder, _: save_checkpoint(str(folder), trainer),
+                wait, final), run)
+        elif not self._uploading.is_alive():
+            step, save, _ = _take_checkpoint(trainer, True, [], {}, False, False)
+            taken = Taken(step, lambda folder, keep: save(str(folder), keep))
+            self._uploading = threading.Thread(
+                target=lambda _alive: self._write_or_warn(taken, run), args=[trainer])
+            self._uploading.start()
+
+    def _write_or_warn(self, taken: Taken, run: str) -> None:
         try:
-            self.write(Taken(trainer.checkpoint_step(),
-                             lambda folder, _: save_checkpoint(folder, trainer), wait, final), run)
+            self.write(taken, run)
         except (Error, OSError) as error:
-            warnings.warn(f"Cannot save a checkpoint in {self._folder}: {error}", stacklevel=3)
+            warnings.warn(f"Cannot save a checkpoint in {self._folder}: {error}", stacklevel=4)
 
     def write(self, taken: Taken, run: str) -> None:
         """Saves unless the folder has a later state. A last one waits for others, and retries."""
@@ -105,7 +122,7 @@ class Checkpoints:
     def fit(self, checkpoint: Checkpoint, peer: Peer, steps: int) -> None:
         """Converts the checkpoint, and the folder with it, to the plan of the resumed run."""
         before, was_final = checkpoint.step, self.has_final()
-        _fit_checkpoint(checkpoint, peer, steps, self._folder)
+        _fit_checkpoint(checkpoint, peer, steps, str(self._folder))
         if checkpoint.step != peer.plan.steps and (was_final or checkpoint.step < before):
             files.share_with_group(self._folder / name_of(min(before, checkpoint.step)))
             files.replace(self._latest, f"{min(before, checkpoint.step)}\n")
@@ -148,12 +165,15 @@ class Checkpoints:
     def load_to_resume(self) -> Optional[Checkpoint]:
         """Returns None only if there is no checkpoint, so that a failed read loses no training."""
         self._await_latest()
+        return self.load_insistently()
+
+    def load_insistently(self, load: Optional[_Load] = None) -> Optional[Checkpoint]:
         deadline = time.monotonic() + self._timeout
         attempts = 0
         while True:
             attempts += 1
             try:
-                checkpoint = self._load()
+                checkpoint = self._load(load)
                 if not self._passed_over or attempts >= _ATTEMPTS:
                     return checkpoint
             except Error as error:
@@ -179,9 +199,12 @@ class Checkpoints:
                 return
             time.sleep(self._pause)
 
-    def _load(self) -> Optional[Checkpoint]:
+    def _load(self, load: Optional[_Load] = None) -> Optional[Checkpoint]:
         listed = self.listed()
-        checkpoint = load_newest_checkpoint(self._folder) if listed else None
+        if load:
+            checkpoint = load()
+        else:
+            checkpoint = load_newest_checkpoint(str(self._folder)) if listed else None
         self._passed_over = {step: written for step, written in listed.items()
                              if checkpoint and step > checkpoint.step}
         return checkpoint

@@ -2,6 +2,7 @@
 
 They rely on two things only: a rename replaces a file atomically, and of several machines that
 create one file exclusively only one succeeds. Any read may fail or return old contents.
+A bucket gives both, with its whole objects and its conditional writes.
 """
 
 import contextlib
@@ -14,19 +15,28 @@ import time
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Optional
+from typing import Optional, Union
 
 from moshpit import Error
+from moshpit._folder.bucket import BucketPath
+from moshpit._moshpit import _typed_path_or_url
+
+Place = Union[Path, BucketPath]
 
 # These emulate rename and exclusive creation on one machine, so trying them out proves nothing.
 _BUCKET_MOUNTS = ("gcsfuse", "s3fs", "mountpoint-s3", "goofys", "geesefs", "rclone", "blobfuse",
                   "blobfuse2")
-_USE_A_FILE_SYSTEM = ("Use a network file system such as NFS, EFS, Filestore or Lustre, or pass "
-                      "an invite between the machines instead of sharing a folder.")
+_USE_A_FILE_SYSTEM = ("Pass a bucket's URL, such as s3://BUCKET/FOLDER, or use a network file "
+                      "system such as NFS, EFS, Filestore or Lustre, or an invite.")
 _MOUNTS = Path("/proc/self/mounts")
 
 
-def read(file: Path) -> Optional[str]:
+def place_of(typed: Union[str, "os.PathLike[str]"]) -> Place:
+    place = _typed_path_or_url(typed)
+    return BucketPath(place) if isinstance(place, str) else place.absolute()
+
+
+def read(file: Place) -> Optional[str]:
     """Returns None if the file does not exist. Other failures raise OSError."""
     try:
         return file.read_text(encoding="ascii", errors="replace")
@@ -34,8 +44,11 @@ def read(file: Path) -> Optional[str]:
         return None
 
 
-def create(file: Path, text: str = "") -> None:
+def create(file: Place, text: str = "") -> None:
     """Creates a file that other users cannot read at any time, or raises FileExistsError."""
+    if isinstance(file, BucketPath):
+        file.put(text, must_be_new=True)
+        return
     descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         with os.fdopen(descriptor, "w", encoding="ascii") as stream:
@@ -46,8 +59,11 @@ def create(file: Path, text: str = "") -> None:
         raise
 
 
-def replace(file: Path, text: str) -> None:
+def replace(file: Place, text: str) -> None:
     """Writes a file atomically, with the permissions of create()."""
+    if isinstance(file, BucketPath):
+        file.put(text)
+        return
     new = file.with_name(f"{file.name}.{secrets.token_hex(8)}.new")
     create(new, text)
     try:
@@ -57,14 +73,16 @@ def replace(file: Path, text: str) -> None:
         raise
 
 
-def remove(file: Path) -> None:
+def remove(file: Place) -> None:
     """Removes a file if that is possible."""
     with contextlib.suppress(OSError):
         file.unlink()
 
 
-def share_with_group(path: Path) -> None:
+def share_with_group(path: Place) -> None:
     """If a group may write to the parent folder, gives it access, whatever the umask is."""
+    if isinstance(path, BucketPath):
+        return
     with contextlib.suppress(OSError):  # some file systems have no permissions
         parent = path.parent.stat()
         if parent.st_mode & stat.S_IWGRP:
@@ -76,8 +94,11 @@ def share_with_group(path: Path) -> None:
             path.chmod(0o640)
 
 
-def prepare(folder: Path, subfolder: Path) -> None:
+def prepare(folder: Place, subfolder: Place) -> None:
     """Creates both folders, and raises Error if machines cannot coordinate through them."""
+    if isinstance(folder, BucketPath) or isinstance(subfolder, BucketPath):
+        _try_bucket(folder)
+        return
     bucket = _bucket_mount_of(folder)
     if bucket:
         raise Error("io", f"The shared folder {folder} is on a bucket mount ({bucket}), which "
@@ -102,6 +123,21 @@ def prepare(folder: Path, subfolder: Path) -> None:
     finally:
         remove(first)
         remove(second)
+
+
+def _try_bucket(folder: Place) -> None:
+    probe = folder / f"probe.{secrets.token_hex(8)}"
+    try:
+        create(probe, "probe")
+        with contextlib.suppress(FileExistsError):
+            create(probe, "probe")
+            remove(probe)
+            raise OSError("Its server ignores conditional writes (If-None-Match), so two machines "
+                          "could each start a run. Use another server, or a newer version.")
+        probe.unlink()
+        list(folder.iterdir())
+    except OSError as error:
+        raise Error("io", f"Cannot keep a run in {folder}. {error}") from None
 
 
 @contextlib.contextmanager
@@ -143,7 +179,7 @@ class Lock:
     flock() would not do: on sshfs, and on NFS with `nolock`, it succeeds on every machine.
     """
 
-    def __init__(self, file: Path, timeout: float) -> None:
+    def __init__(self, file: Place, timeout: float) -> None:
         self._file = file
         self._timeout = timeout
         self._seen: Optional[str] = None
@@ -188,8 +224,15 @@ class Lock:
 
     def _renew(self, token: str, released: threading.Event) -> None:
         while not released.wait(self._timeout / 10) and not self._was_taken_over(token):
-            with contextlib.suppress(OSError), self._file.open("r+", encoding="ascii") as stream:
-                stream.write(f"{token} {time.time_ns()}")
+            with contextlib.suppress(OSError):
+                self._overwrite(f"{token} {time.time_ns()}")
+
+    def _overwrite(self, text: str) -> None:
+        if isinstance(self._file, BucketPath):
+            self._file.put(text)
+            return
+        with self._file.open("r+", encoding="ascii") as stream:
+            stream.write(text)
 
     def _remove_if_abandoned(self) -> None:
         text = read(self._file)

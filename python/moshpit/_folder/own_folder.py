@@ -2,17 +2,33 @@
 
 import fcntl
 import os
+from pathlib import Path
+from typing import Optional
 
 from moshpit import Error
 from moshpit._base import log
 from moshpit._folder.checkpoints import KEPT, Taken
-from moshpit._moshpit import _typed_path
+from moshpit._moshpit import Checkpoint, Peer, _checkpoint_to_continue, _fit_checkpoint
+
+
+def load_unless_damaged(invite: Optional[str], folder: Optional[Path]) -> Optional[Checkpoint]:
+    """A damaged folder is only a warning, because another machine may have a good one."""
+    try:
+        return _checkpoint_to_continue(invite, folder)
+    except Error as error:
+        if error.cause == "rollback_failed":
+            raise
+        if error.cause != "no_checkpoint":
+            log.warn(str(error))
+        return None
 
 
 class OwnFolder:
-    def __init__(self, folder: str) -> None:
+    is_shared = False
+
+    def __init__(self, path: Path) -> None:
         """Locks the folder until close(), in the same way as the program does."""
-        self.path = _typed_path(folder).absolute()
+        self.path = path
         try:
             self.path.mkdir(parents=True, exist_ok=True)
             self._lock = (self.path / "lock").open("a")
@@ -29,6 +45,15 @@ class OwnFolder:
                                             "give each peer its own folder.") from None
         except OSError:
             pass  # the file system has no locks
+
+    def load(self, invite: Optional[str]) -> Optional[Checkpoint]:
+        return load_unless_damaged(invite, self.path)
+
+    def fit(self, checkpoint: Checkpoint, peer: Peer, steps: int) -> None:
+        _fit_checkpoint(checkpoint, peer, steps, self.path)
+
+    def is_its_turn(self, peer: Peer) -> bool:
+        return True
 
     def write(self, taken: Taken) -> None:
         log.logger.info("Saved the checkpoint %s.", taken.save(self.path, KEPT))

@@ -14,12 +14,12 @@ import threading
 import time
 import warnings
 import weakref
-from pathlib import Path
 from typing import NamedTuple, Optional
 
 from moshpit._folder import files
 from moshpit._moshpit import Peer
 
+USUAL_REFRESH = 20.0  # seconds between two heartbeats
 MISSED_HEARTBEATS = 5  # after so many, a machine counts as dead
 
 
@@ -69,7 +69,7 @@ def have_all_left(records: dict[str, Optional[Record]], run: str) -> bool:
 class Registry:
     """The subfolder `peers`. Its methods raise OSError if the folder cannot be read."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: files.Place) -> None:
         self.invite_file = folder / "invite"
         self.folder = folder / "peers"
         self._runs: dict[int, str] = {}  # by number; empty while the run is starting
@@ -108,7 +108,7 @@ class Registry:
         peers = [file.stem for file in self.folder.iterdir() if file.suffix == ".json"]
         return {peer: self._record_of(peer) for peer in peers}
 
-    def record_file(self, peer: str) -> Path:
+    def record_file(self, peer: str) -> files.Place:
         return self.folder / f"{peer}.json"
 
     def _record_of(self, peer: str) -> Optional[Record]:
@@ -118,7 +118,7 @@ class Registry:
         except (ValueError, KeyError, TypeError):
             return None
 
-    def _run_file(self, number: int) -> Path:
+    def _run_file(self, number: int) -> files.Place:
         return self.folder / f"run-{number}"
 
 

@@ -72,7 +72,8 @@ def _checked(parse: Callable[[str], Any]) -> Callable[[str], Any]:
 def _job(command: list[str], given: argparse.Namespace, folder: Path, index: int) -> Job:
     options = {name: value for name in OPTIONS if (value := getattr(given, name))}
     for name in options.keys() & {"run", "checkpoints"}:  # a script may change its folder
-        if environment.is_folder(options[name]) if name == "run" else "://" not in options[name]:
+        is_folder = name != "run" or environment.is_folder(options[name])
+        if is_folder and not environment.URL.match(options[name]):
             options[name] = os.path.abspath(os.path.expanduser(options[name]))
     variables = dict(os.environ)
     if given.peers > 1:
@@ -91,7 +92,7 @@ def _share_computer(options: dict[str, Any], variables: dict[str, str], folder: 
     has_run = any(map(variables.get, ("MOSHPIT_RUN", "MOSHPIT_INVITE", "MOSHPIT_INVITE_FILE")))
     if not (has_run or "run" in options):
         options.update(run=options.pop("checkpoints", str(folder / "run")), listen="127.0.0.1:0")
-    if "checkpoints" in options:
+    if "checkpoints" in options and not environment.URL.match(options["checkpoints"]):
         options["checkpoints"] = os.path.join(options["checkpoints"], f"peer-{index + 1}")
     if "name" in options:
         options["name"] += f"-{index + 1}"

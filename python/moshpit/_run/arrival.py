@@ -6,20 +6,16 @@ from pathlib import Path
 from typing import Any, Optional, Union
 
 from moshpit import Error
-from moshpit._base.log import logger, warn
+from moshpit._base.log import logger
 from moshpit._base.waiting import interruptibly
-from moshpit._folder.own_folder import OwnFolder
-from moshpit._moshpit import (
-    Checkpoint,
-    Peer,
-    _checkpoint_to_continue,
-    _Course,
-    _decide,
-    _default_mode,
-    _fit_checkpoint,
-)
+from moshpit._folder.files import Place, place_of
+from moshpit._folder.own_folder import OwnFolder, load_unless_damaged
+from moshpit._folder.run_bucket import RunBucket
+from moshpit._moshpit import Checkpoint, Peer, _Course, _decide, _default_mode, _fit_checkpoint
 from moshpit._run.relayout import rearranged
 from moshpit._run.settings import RunSettings
+
+Storage = Union[OwnFolder, RunBucket]  # what `checkpoints` names
 
 
 def course_from(checkpoint: Optional[Checkpoint], settings: RunSettings,
@@ -35,36 +31,33 @@ def course_from(checkpoint: Optional[Checkpoint], settings: RunSettings,
                        checkpoint), checkpoint
 
 
+def storage_at(checkpoints: str) -> Storage:
+    place = place_of(checkpoints)
+    return OwnFolder(place) if isinstance(place, Path) else RunBucket(place)
+
+
 def arrive(settings: RunSettings, model: Any,
-           folder: Optional[OwnFolder]) -> tuple[Peer, Optional[Checkpoint]]:
+           folder: Optional[Storage]) -> tuple[Peer, Optional[Checkpoint]]:
     """For a run without a shared folder. Returns the checkpoint to pass to Trainer."""
     path = folder.path if folder else None
-    course, checkpoint = course_from(_load(settings.invite, path), settings, model)
+    last = folder.load(settings.invite) if folder else load_unless_damaged(settings.invite, None)
+    course, checkpoint = course_from(last, settings, model)
     if checkpoint or course.action == "join":
         (logger.warning if course.has_changes else logger.info)("%s", course.reason)
-    peer = _open(course, settings, model, path)
+    peer = _open(course, settings, model, path if isinstance(path, Path) else None)
     if checkpoint:
         with contextlib.ExitStack() as undo, _naming(path):
             undo.callback(peer.leave)
-            _fit_checkpoint(checkpoint, peer, settings.length.planned_steps, path)
+            if folder:
+                folder.fit(checkpoint, peer, settings.length.planned_steps)
+            else:
+                _fit_checkpoint(checkpoint, peer, settings.length.planned_steps, None)
             undo.pop_all()
     if folder and checkpoint and peer.started_the_run:
         logger.info("Resumed the run from the checkpoint in %s.", folder.path)
     elif course.action == "meet":
         logger.info("%s the run.", "Started" if peer.started_the_run else "Joined")
     return peer, checkpoint
-
-
-def _load(invite: Optional[str], folder: Optional[Path]) -> Optional[Checkpoint]:
-    """A damaged folder is only a warning, because another machine may have a good one."""
-    try:
-        return _checkpoint_to_continue(invite, folder)
-    except Error as error:
-        if error.cause == "rollback_failed":
-            raise
-        if error.cause != "no_checkpoint":
-            warn(str(error))
-        return None
 
 
 def _open(course: _Course, settings: RunSettings, model: Any, folder: Optional[Path]) -> Peer:
@@ -88,7 +81,7 @@ def _open(course: _Course, settings: RunSettings, model: Any, folder: Optional[P
 
 
 @contextlib.contextmanager
-def _naming(folder: Union[Path, str, None]) -> Iterator[None]:
+def _naming(folder: Union[Place, str, None]) -> Iterator[None]:
     try:
         yield
     except Error as error:

@@ -4,6 +4,7 @@ import os
 import weakref
 from typing import Any
 
+from moshpit._base.environment import URL
 from moshpit._run.settings import RunSettings
 
 _held: "weakref.WeakKeyDictionary[Any, set[object]]" = weakref.WeakKeyDictionary()
@@ -15,7 +16,7 @@ def take_over(optimizer: Any, objects: list[object], settings: RunSettings) -> N
     claims: set[object] = set(map(id, objects))
     if (port := listen.rpartition(":")[2]).isdigit() and int(port) > 0:
         claims.add(listen)
-    if settings.checkpoints:
+    if settings.checkpoints and not URL.match(settings.checkpoints):
         claims.add(os.path.realpath(settings.checkpoints))
     run = ("run", settings.folder or settings.invite or object())
     for earlier, held in list(_held.items()):

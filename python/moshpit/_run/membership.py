@@ -18,7 +18,6 @@ from moshpit._base.waiting import interruptibly
 from moshpit._data.batches import BatchWatch
 from moshpit._data.board import Company
 from moshpit._data.feed import FeedTerms
-from moshpit._folder.own_folder import OwnFolder
 from moshpit._moshpit import (
     Checkpoint,
     Peer,
@@ -30,7 +29,7 @@ from moshpit._moshpit import (
     _offer_extras,
     _raise_dismissal,
 )
-from moshpit._run.arrival import arrive, course_from
+from moshpit._run.arrival import Storage, arrive, course_from, storage_at
 from moshpit._run.length import steps_per_period
 from moshpit._run.monitor import Monitor
 from moshpit._run.saver import Saver, restore
@@ -77,7 +76,7 @@ class Membership:
         self._relay: Any = Relay(model, ranks, lambda: me.steps_done(), lambda: me.interrupt())
         model.edits.on_edit = lambda: me.trainer.weights_edited()
         self._folder: Optional[SharedFolder] = None
-        self._own: Optional[OwnFolder] = None
+        self._own: Optional[Storage] = None
         self._monitor: Optional[Monitor] = None
         self._steps_of_whole_periods = self._length.steps
         self._loss: Optional[float] = None
@@ -134,7 +133,8 @@ class Membership:
 
     def owns_checkpoint(self) -> bool:
         """In a shared folder, only one machine may go on with the data of the one that saved."""
-        return not self._folder or self.peer.started_the_run
+        is_shared = self._folder or (self._own and self._own.is_shared)
+        return not is_shared or self.peer.started_the_run
 
     def feed_terms(self, batch_size: float) -> FeedTerms:
         assert self._monitor is not None
@@ -350,11 +350,12 @@ class Membership:
         self._began = time.monotonic()
 
     def _new_saver(self) -> Optional[Saver]:
-        folder, own, peer, every = self._folder, self._own, self.peer, self._checkpoint_every
+        folder, own, peer = self._folder, self._own, self.peer
+        terms = self._relay, self._checkpoint_every, self._settings.keeps_older
         if folder:
-            return Saver(self._relay, every, folder.folder, folder._writer(peer.run),
-                         lambda: folder._is_its_turn(peer))
-        return Saver(self._relay, every, own.path, own.write, lambda: True) if own else None
+            return Saver(*terms, folder.folder, folder._writer(peer.run),
+                         lambda: folder._turns.is_up(peer))
+        return Saver(*terms, own.path, own.write, lambda: own.is_its_turn(peer)) if own else None
 
     def _finish(self) -> str:
         """A peer that was busy until the others had left takes the final model from the folder."""
@@ -381,7 +382,7 @@ class Membership:
                 self._length.planned_steps, dict(settings.peer_options))
             return checkpoint
         if settings.checkpoints:
-            self._own = OwnFolder(settings.checkpoints)
+            self._own = storage_at(settings.checkpoints)
         self.peer, checkpoint = arrive(settings, self._relay, self._own)
         return checkpoint
 

@@ -2,7 +2,6 @@
 
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
-from pathlib import Path
 from typing import Any, Callable, Optional
 
 import numpy as np
@@ -10,6 +9,7 @@ import numpy as np
 from moshpit import Error
 from moshpit._base import log
 from moshpit._folder.checkpoints import Taken, name_of
+from moshpit._folder.files import Place
 from moshpit._moshpit import Checkpoint, Trainer, _CheckpointPolicy, _sections, _take_checkpoint
 
 _WORTH_SUPERSEDING = 10**7  # parameters; a smaller model is saved within a second
@@ -17,9 +17,9 @@ _WORTH_SAVING_TWICE = 10**7  # likewise
 
 
 class Saver:
-    def __init__(self, model: Any, every: Optional[float], folder: object,
+    def __init__(self, model: Any, every: Optional[float], keeps_older: bool, folder: object,
                  write: Callable[[Taken], None], is_its_turn: Callable[[], bool]) -> None:
-        self._model, self._folder = model, folder
+        self._model, self._keeps_older, self._folder = model, keeps_older, folder
         self._write, self._is_its_turn = write, is_its_turn
         self._policy = _CheckpointPolicy(every)
         self._began = time.monotonic()
@@ -83,11 +83,11 @@ class Saver:
             sections["optimizer"] = moments
         notes = [("position", str(steps_done))] if steps_done is not None else []
         step, save, self._supersede = _take_checkpoint(trainer, copies, notes, sections,
-                                                       has_only_weights)
+                                                       has_only_weights, self._keeps_older)
         self._sections = sections  # without a copy, save() reads them
         if copies:
             self._model.unshared_moments().release_all_but(())
-        return Taken(step, save)
+        return Taken(step, lambda folder, keep: save(str(folder), keep))
 
     def _now(self) -> float:
         return time.monotonic() - self._began
@@ -95,7 +95,7 @@ class Saver:
 
 def _unless_its_step_is_saved(taken: Taken) -> Taken:
     """That file may have the optimizer state."""
-    def save(folder: Path, keep: int) -> str:
+    def save(folder: Place, keep: int) -> str:
         file = folder / name_of(taken.step)
         return str(file) if file.exists() else taken.save(folder, keep)
 

@@ -5,7 +5,7 @@ from typing import Any, Optional, Union
 
 from moshpit import Error
 from moshpit._base import log
-from moshpit._base.environment import ADDRESS, INVITE, on_off_or_auto
+from moshpit._base.environment import ADDRESS, INVITE, URL, on_off_or_auto
 from moshpit._moshpit import (
     PeerOptions,
     RunPlan,
@@ -33,12 +33,15 @@ class RunSettings:
             raise Error("invalid_argument", f"`page` must be a port or 'HOST:PORT', not {page!r}.")
         self.page = None if page == "" else page
         self.gpu_cache = _gpu_cache_from(keywords.pop("gpu_cache", "auto"))
+        self.keeps_older = bool(keywords.pop("keep_older", False))
         self.length = length
         self.invite, self.folder = _invite_or_folder(run)
         self.checkpoints = os.fspath(checkpoints) if checkpoints else None
         if self.folder and self.checkpoints:
             raise Error("invalid_argument", f"run='{self.folder}' is a shared folder, which gets "
                                             "the checkpoints: leave out `checkpoints`.")
+        if not self.invite and URL.match(self.checkpoints or ""):  # or each would start a run there
+            self.folder, self.checkpoints = self.checkpoints, None
         self.peer_options = {key: value for key, value in keywords.items()
                              if _is_field(PeerOptions, key) and key != "orders_folder"}
         self._fields = {key: value for key, value in keywords.items() if _is_field(RunPlan, key)}
@@ -125,7 +128,8 @@ def _invite_or_folder(run: RunArgument) -> tuple[Optional[str], Optional[str]]:
     if ADDRESS.match(text):
         raise Error("invalid_argument", f"run='{text}' is neither an invite nor a folder: pass the "
                                         "invite that the first machine printed (moshpit1:...), or "
-                                        "a folder that all machines have mounted.")
+                                        "a folder that all machines have mounted, or a bucket's "
+                                        "URL (s3://, gs:// or az://).")
     if os.environ.get("MOSHPIT_INVITE"):
         log.warn(f"MOSHPIT_INVITE is ignored, because run='{text}' names a folder. Mount that "
                  "folder on all machines, or leave out `run` to join by the invite.")
