@@ -38,7 +38,7 @@ moshpit_floor(reduce LINKS moshpit_net moshpit_codec)
 moshpit_floor(average LINKS moshpit_directory moshpit_match moshpit_reduce FOLDERS fleet)
 moshpit_floor(checkpoint LINKS moshpit_wire moshpit_codec)
 moshpit_floor(transfer LINKS moshpit_directory moshpit_codec)
-moshpit_floor(peer LINKS moshpit_average moshpit_transfer moshpit_checkpoint FOLDERS replica)
+moshpit_floor(peer LINKS moshpit_average moshpit_transfer moshpit_checkpoint FOLDERS replica owner)
 moshpit_floor(train LINKS moshpit_peer moshpit_checkpoint FOLDERS auto)
 moshpit_floor(run LINKS moshpit_train)
 # What passes over a whole model while its training stands still.

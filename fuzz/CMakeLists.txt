@@ -3,7 +3,7 @@
 find_package(ZLIB REQUIRED)
 set(parsers src/net/frames src/net/stripes src/net/tls_records src/peer/invite src/peer/pasted_invite
             src/net/handshake src/net/authority src/net/openssl_call
-            src/run/owner_key web/http_message
+            src/owner/owner_key web/http_message
             models/data/cifar models/data/cifar_pickle models/data/folder
             models/data/idx models/data/idx_names models/data/whole_file)
 list(TRANSFORM parsers REPLACE .+ ${PROJECT_SOURCE_DIR}/\\0.cpp)

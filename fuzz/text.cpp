@@ -11,7 +11,7 @@
 #include "moshpit/bandwidth_limit.hpp"
 #include "moshpit/grid.hpp"
 #include "moshpit/invite.hpp"
-#include "run/owner_key.hpp"
+#include "owner/owner_key.hpp"
 #include "web/http_message.hpp"
 #include "wire/order_messages.hpp"
 

@@ -13,7 +13,7 @@
 #include "net/tcp_transport.hpp"
 #include "peer/listening.hpp"
 #include "peer/option_checks.hpp"
-#include "peer/personal_invite.hpp"
+#include "owner/personal_invite.hpp"
 #include "train/memory_check.hpp"
 
 namespace moshpit {

@@ -13,7 +13,7 @@
 #include "net/own_host.hpp"
 #include "peer/option_checks.hpp"
 #include "peer/partition_reports.hpp"
-#include "peer/personal_invite.hpp"
+#include "owner/personal_invite.hpp"
 #include "peer/step_polling.hpp"
 
 namespace moshpit {

@@ -15,8 +15,8 @@
 #include "net/tcp_transport.hpp"
 #include "peer/listening.hpp"
 #include "peer/option_checks.hpp"
-#include "peer/order_keeper.hpp"
-#include "peer/personal_invite.hpp"
+#include "owner/order_keeper.hpp"
+#include "owner/personal_invite.hpp"
 
 namespace moshpit {
 

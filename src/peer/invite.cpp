@@ -10,7 +10,7 @@
 #include "net/authority.hpp"
 #include "net/handshake.hpp"
 #include "peer/pasted_invite.hpp"
-#include "peer/personal_invite.hpp"
+#include "owner/personal_invite.hpp"
 #include "peer/premade_invite.hpp"
 
 namespace moshpit {

@@ -7,7 +7,7 @@
 #include "base/typed_text.hpp"
 #include "net/listen_address.hpp"
 #include "peer/listening.hpp"
-#include "peer/personal_invite.hpp"
+#include "owner/personal_invite.hpp"
 
 namespace moshpit {
 namespace {

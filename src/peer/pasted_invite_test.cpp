@@ -7,7 +7,7 @@
 #include "moshpit/meeting.hpp"
 #include "net/authority.hpp"
 #include "net/identity.hpp"
-#include "peer/personal_invite.hpp"
+#include "owner/personal_invite.hpp"
 #include "peer/premade_invite.hpp"
 
 namespace moshpit {

@@ -7,8 +7,8 @@
 #include "checkpoint/rollback_note.hpp"
 #include "moshpit/lifecycle.hpp"
 #include "moshpit/typed_path.hpp"
-#include "peer/personal_invite.hpp"
-#include "run/visit.hpp"
+#include "owner/personal_invite.hpp"
+#include "owner/visit.hpp"
 #include "train/checkpoint_notes.hpp"
 #include "wire/order_messages.hpp"
 

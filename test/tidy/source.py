@@ -8,7 +8,7 @@ TEST_FOLDERS = ("test", "fuzz")
 
 
 # Folders of src/ that belong to another one's layer.
-SAME_LAYER = {"auto": "train", "fleet": "average", "replica": "peer"}
+SAME_LAYER = {"auto": "train", "fleet": "average", "replica": "peer", "owner": "peer"}
 
 
 def area_of_path(path):

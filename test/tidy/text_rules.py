@@ -44,7 +44,7 @@ BANNED_IN_PRODUCT = [
      r"src/(base|loop|wire|codec|net|directory|match|reduce)/|sim/|" + EXPERIMENTS,
      r"src/base/shared(_bytes|_draft)?\.hpp", "ownership is a tree"),
     (r"\bthrow\b|\bcatch\s*\(|\btry\s*\{", ALL_BUT_TESTS,
-     PROGRAMS + r"|src/peer/(door|door_orders|helper)\.cpp|src/run/visit\.cpp|"
+     PROGRAMS + r"|src/peer/(door|door_orders|helper)\.cpp|src/owner/visit\.cpp|"
      r"src/auto/background_work\.cpp",
      "no exceptions: a Result says what went wrong"),
     (r"\b[fsvn]*printf\s*\(|\bstd::(cout|cerr|clog)\b|\bf?puts\s*\(|\bsyslog\s*\(",

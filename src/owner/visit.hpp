@@ -13,8 +13,8 @@
 #include "net/identity.hpp"
 #include "net/tcp_transport.hpp"
 #include "net/tunnels.hpp"
-#include "peer/order_keeper.hpp"
-#include "peer/roster.hpp"
+#include "owner/order_keeper.hpp"
+#include "owner/roster.hpp"
 
 namespace moshpit {
 

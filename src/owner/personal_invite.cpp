@@ -1,4 +1,4 @@
-#include "peer/personal_invite.hpp"
+#include "owner/personal_invite.hpp"
 
 #include <utility>
 

@@ -7,7 +7,7 @@
 
 #include "moshpit/result.hpp"
 #include "net/key_file.hpp"
-#include "run/owner_key.hpp"
+#include "owner/owner_key.hpp"
 #include "wire/order_messages.hpp"
 
 namespace moshpit {

@@ -1,4 +1,4 @@
-#include "peer/order_store.hpp"
+#include "owner/order_store.hpp"
 
 #include <filesystem>
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-#include "run/owner_key.hpp"
+#include "owner/owner_key.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -10,8 +10,7 @@
 #include "codec/finite.hpp"
 #include "moshpit/checkpoint.hpp"
 #include "moshpit/typed_path.hpp"
-#include "run/owner_session.hpp"
-#include "train/checkpoint_notes.hpp"
+#include "owner/owner_session.hpp"
 
 namespace moshpit {
 namespace {
@@ -43,7 +42,8 @@ Result<ChosenCheckpoint> choose_checkpoint(const std::string& typed, const RunId
   const char* fault = nullptr;
   if (state == nullptr || !all_finite(state->values)) fault = "has no finite model";
   if (checkpoint.step == 0) fault = "is from before the run's first average";
-  if (noted_amount(checkpoint, finished_note) > 0) fault = "is from the end of the run";
+  const std::uint64_t last = checkpoint.plan.steps;
+  if (last > 0 && checkpoint.step >= last) fault = "is from the end of the run";
   if (checkpoint.run != run) fault = "belongs to another run";
   if (fault == nullptr) return ChosenCheckpoint{loaded->file, checkpoint.step};
   return Error(ErrorCode::invalid_argument,

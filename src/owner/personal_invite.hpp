@@ -7,7 +7,7 @@
 #include "moshpit/invite.hpp"
 #include "moshpit/result.hpp"
 #include "net/membership.hpp"
-#include "peer/order_store.hpp"
+#include "owner/order_store.hpp"
 
 namespace moshpit {
 

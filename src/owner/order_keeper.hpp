@@ -8,8 +8,8 @@
 
 #include "checkpoint/file_system.hpp"
 #include "net/network.hpp"
-#include "peer/order_store.hpp"
-#include "peer/roster.hpp"
+#include "owner/order_store.hpp"
+#include "owner/roster.hpp"
 
 namespace moshpit {
 

@@ -1,4 +1,4 @@
-#include "run/owner_session.hpp"
+#include "owner/owner_session.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -7,7 +7,7 @@
 
 #include "base/entropy.hpp"
 #include "net/authority.hpp"
-#include "run/owner_files.hpp"
+#include "owner/owner_files.hpp"
 
 namespace moshpit {
 

@@ -7,7 +7,7 @@
 #include "moshpit/owner.hpp"
 #include "net/identity.hpp"
 #include "net/key_file.hpp"
-#include "run/visit.hpp"
+#include "owner/visit.hpp"
 
 namespace moshpit {
 

@@ -1,4 +1,4 @@
-#include "peer/order_keeper.hpp"
+#include "owner/order_keeper.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "run/owner_files.hpp"
+#include "owner/owner_files.hpp"
 
 #include <algorithm>
 #include <filesystem>

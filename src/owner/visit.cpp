@@ -1,4 +1,4 @@
-#include "run/visit.hpp"
+#include "owner/visit.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "loop/task_group.hpp"
-#include "peer/personal_invite.hpp"
+#include "owner/personal_invite.hpp"
 
 namespace moshpit {
 namespace {

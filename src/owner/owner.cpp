@@ -9,12 +9,12 @@
 
 #include "base/entropy.hpp"
 #include "base/typed_text.hpp"
-#include "moshpit/lifecycle.hpp"
+#include "moshpit/meeting.hpp"
 #include "moshpit/typed_path.hpp"
 #include "net/authority.hpp"
 #include "peer/option_checks.hpp"
-#include "run/owner_files.hpp"
-#include "run/owner_session.hpp"
+#include "owner/owner_files.hpp"
+#include "owner/owner_session.hpp"
 
 namespace moshpit {
 namespace {
@@ -75,7 +75,7 @@ Result<Owner> Owner::create(const std::string& file,
   const auto path = typed_path(file);
   auto of_run = path ? new_invite(meeting_points) : path.error();
   if (!of_run) return of_run.error();
-  mark_for_auto_mode(*of_run);
+  of_run->default_mode = TrainingMode::automatic;
   Bytes private_key(Identity::secret_size);
   fill_unpredictably(private_key);
   const Grant grant{"owner"};

@@ -1,4 +1,4 @@
-#include "peer/roster.hpp"
+#include "owner/roster.hpp"
 
 #include <chrono>
 #include <utility>
