@@ -44,12 +44,16 @@ inline std::vector<Stretch> stretches_of(const ChunkShape& shape) {
   std::vector<Stretch> all;
   all.reserve(shape.elements / Stretch::longest + 1);
   auto next = std::ranges::upper_bound(starts, offset);
-  for (Stretch one; one.first < shape.elements; one.first += one.size) {
-    while (next != starts.end() && *next <= offset + one.first) ++next;
+  std::size_t block = 0;
+  for (std::size_t first = 0; first < shape.elements;) {
+    while (next != starts.end() && *next <= offset + first) ++next;
     const std::size_t end = next == starts.end() ? shape.elements : *next - offset;
-    one.size = std::min({end, shape.elements, one.first + Stretch::longest}) - one.first;
-    all.push_back(one);
-    one.first_block += one.blocks();
+    Stretch& one = all.emplace_back();  // in place: a copy would wait for the stores to its fields
+    one.first = first;
+    one.size = std::min({end, shape.elements, first + Stretch::longest}) - first;
+    one.first_block = block;
+    first += one.size;
+    block += one.blocks();
   }
   return all;
 }
