@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "checkpoint/file_system.hpp"
+#include "moshpit/file_system.hpp"
 #include "python/conversions.hpp"
 #include "python/module.hpp"
 
@@ -40,7 +40,7 @@ py::object path_of(const std::string& url) {
   return py::module_::import("moshpit._folder.bucket").attr("BucketPath")(url);
 }
 
-py::memoryview view_of(ByteView bytes) {
+py::memoryview view_of(std::span<const std::byte> bytes) {
   return py::memoryview::from_memory(bytes.data(), std::ssize(bytes));
 }
 
@@ -58,10 +58,10 @@ class BucketWriter final : public FileSystem::Writer {
  public:
   explicit BucketWriter(py::object draft) : draft_(held(std::move(draft))) {}
 
-  Result<void> write(ByteView bytes) override {
+  Result<void> write(std::span<const std::byte> bytes) override {
     return in_python([&] { draft_->attr("write")(view_of(bytes)); });
   }
-  Result<void> rewrite_start(ByteView bytes) override {
+  Result<void> rewrite_start(std::span<const std::byte> bytes) override {
     return in_python([&] { draft_->attr("write")(view_of(bytes), 0); });
   }
   Result<void> sync() override { return {}; }  // rename() uploads it

@@ -66,7 +66,9 @@ static const char* name_of_cause(ErrorCause cause) {
                              "proxy",
                              "dismissed",
                              "rolled_back",
-                             "rollback_failed"};
+                             "rollback_failed",
+                             "run_complete",
+                             "checkpoint_fetched"};
   return names.at(static_cast<std::size_t>(cause));
 }
 

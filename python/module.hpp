@@ -33,7 +33,7 @@ class PythonPeer : public Peer {
 void add_peer(pybind11::module_& module);       // Peer, and what it tells
 void add_trainer(pybind11::module_& module);    // Trainer, and checkpoints
 void add_lifecycle(pybind11::module_& module);  // what moshpit/_run needs of the library
-void add_buckets();                            // checkpoints at URLs
+void add_buckets();                             // checkpoints at URLs
 void add_owner(pybind11::module_& module);      // what moshpit/owner.py wraps
 void add_weights(pybind11::module_& module);    // the tensors in a checkpoint
 

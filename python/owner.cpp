@@ -56,7 +56,8 @@ void add_owner(py::module_& module) {
       .def("invite",
            [](const Owner& owner, const std::string& name, std::optional<Duration> expires_in,
               bool is_for_helper) {
-             return value_or_raise(owner.invite(name, {expires_in, is_for_helper})).text();
+             const InviteTerms terms{expires_in, is_for_helper};
+             return value_or_raise(visiting(&Owner::invite)(owner, name, terms)).text();
            })
       .def("members",
            [](const Owner& owner) {
@@ -67,9 +68,20 @@ void add_owner(py::module_& module) {
       .def("pause", visiting(&Owner::pause))
       .def("resume", visiting(&Owner::resume))
       .def("stop", visiting(&Owner::stop))
+      .def("sign_plan",
+           [](const Owner& owner, std::uint64_t steps, std::uint64_t samples,
+              const std::filesystem::path& checkpoint) {
+             return visiting(&Owner::sign_plan)(owner, {steps, samples}, checkpoint.string());
+           })
       .def("roll_back", [](const Owner& owner, const std::filesystem::path& checkpoint) {
         return visiting(&Owner::roll_back)(owner, checkpoint.string());
       });
+  module.def("_owners_terms", [](const std::string& text, const std::filesystem::path& folder) {
+    const Invite invite = value_or_raise(Invite::parse(text));
+    const Unlocked others_run;
+    const OwnersTerms terms = owners_terms(invite, folder.string());
+    return std::tuple(terms.length.steps, terms.length.samples, terms.is_guest);
+  });
   module.def("_raise_dismissal", [](const PythonPeer& peer) {
     if (const auto dismissal = peer.owner_status().dismissal) raise(*dismissal);
   });

@@ -317,7 +317,13 @@ waits for stragglers to finish their batch, and at most until the deadlines of i
           [](PythonTrainer& self) {
             if (const auto ended = working(&Trainer::end_run)(self); !ended) raise(ended.error());
           },
-          "Ends the run for all peers where it is, as for early stopping. Call finish() next.")
+          "Ends the run for all peers where it is, as for early stopping. Call finish() next. A "
+          "guest of a run that has an owner only leaves it.")
+      .def("_complete_run",
+           [](PythonTrainer& self) {
+             if (const auto ended = working(&Trainer::complete_run)(self); !ended)
+               raise(ended.error());
+           })
       .def(
           "weights_edited",
           [](PythonTrainer& self) { self.read([&] { self.trainer().weights_edited(); }); },

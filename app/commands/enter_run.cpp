@@ -1,6 +1,7 @@
 // moshpit run, once its options are known: joins, resumes or starts the run, whichever is due.
 #include <filesystem>
 #include <fmt/format.h>
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "app/system/folder_lock.hpp"
 #include "app/training/training_files.hpp"
 #include "moshpit/meeting.hpp"
+#include "moshpit/owner.hpp"
 
 namespace moshpit {
 namespace {
@@ -80,9 +82,19 @@ Result<RunPlan> wanted_plan(const RunOptions& options, const Checkpoint* from, L
   return plan;
 }
 
+void take_owners_length(RunPlan& plan, const Invite& invite, const std::string& folder,
+                        const Output& output) {
+  const std::uint64_t steps = owners_terms(invite, folder).length.steps;
+  if (steps == 0 || steps_for(plan, steps) == plan.steps) return;
+  plan.steps = steps_for(plan, steps);
+  output.say(fmt::format("The owner has set the run's length to {} steps.", steps));
+}
+
 Result<Peer> open_peer(Course course, const RunOptions& options, const Output& output) {
   const ParticipationOptions& own = options.participation;
   course.overtakes = course.overtakes || !options.resume.empty();
+  // No helper's checkpoint replaces the one that the user has chosen.
+  if (!options.resume.empty()) course.saved_step = std::numeric_limits<std::uint64_t>::max();
   Entry entry{.options = own.peer, .while_waiting = telling_waits(output)};
   entry.options.orders_folder = own.training.checkpoints;
   if (own.command->count(std::string("--") + adopted_setting) == 0) {
@@ -126,7 +138,8 @@ int enter_run(const RunOptions& options, const std::optional<Invite>& premade,
   if (!learner) return output.fail(learner.error());
   if (from) from->plan.settings = to_text(own.settings);  // the caller has compared them
   const Checkpoint* const last = from ? &*from : nullptr;
-  const auto plan = wanted_plan(options, last, **learner);
+  auto plan = wanted_plan(options, last, **learner);
+  if (plan && premade) take_owners_length(*plan, *premade, own.training.checkpoints, output);
   const auto course = plan ? course_from(source, {*plan, 0, premade, last}) : plan.error();
   if (!course) return output.fail(course.error());
   if (from && course->action == Course::Action::finished) {

@@ -1,4 +1,4 @@
-// moshpit export: writes the weights in a checkpoint as a safetensors file.
+// moshpit export: writes the weights of a checkpoint or a live run as a safetensors file.
 #include <filesystem>
 #include <fmt/format.h>
 #include <memory>
@@ -7,9 +7,11 @@
 #include <utility>
 
 #include "app/commands/commands.hpp"
+#include "app/commands/given_invite.hpp"
 #include "app/commands/safetensors.hpp"
 #include "app/system/output.hpp"
 #include "app/system/write_file.hpp"
+#include "moshpit/lifecycle.hpp"
 #include "moshpit/weights.hpp"
 
 namespace moshpit {
@@ -18,6 +20,7 @@ namespace {
 struct ExportOptions {
   std::string folder;
   std::string file;
+  std::string invite_file;
   bool json = false;
 };
 
@@ -39,12 +42,42 @@ Result<void> check_export_target(const ExportOptions& options) {
   return {};
 }
 
-int export_weights(const ExportOptions& options) {
+// Even a damaged invite must not be repeated as the name of a file.
+bool looks_like_invite(const std::string& text) {
+  const std::size_t name = text.find("moshpit");
+  std::error_code unknown;
+  return name != std::string::npos && text.find(':', name) == name + 8 &&
+         !std::filesystem::exists(text, unknown);
+}
+
+Result<LoadedCheckpoint> model_to_export(const ExportOptions& options) {
+  const bool is_live = options.folder.empty() || looks_like_invite(options.folder);
+  if (!is_live) return load_file_or_newest(options.folder);
+  const auto invite = required_invite(options.folder, options.invite_file);
+  auto checkpoint = invite ? fetch_checkpoint(*invite) : invite.error();
+  if (!checkpoint) return checkpoint.error();
+  return LoadedCheckpoint{*std::move(checkpoint), "the live run", {}};
+}
+
+// With an invite from a file or the environment, the only argument is the output.
+Result<void> settle_arguments(ExportOptions& options) {
+  if (!options.file.empty()) return {};
+  if (!options.folder.ends_with(".safetensors")) {
+    return Error(ErrorCode::invalid_argument,
+                 "FILE is required: name the output last, as in 'moshpit export FOLDER "
+                 "model.safetensors'.");
+  }
+  std::swap(options.folder, options.file);
+  return {};
+}
+
+int export_weights(ExportOptions options) {
   const Output output(options.json);
+  if (const auto settled = settle_arguments(options); !settled) return output.fail(settled.error());
   if (const auto checked = check_export_target(options); !checked) {
     return output.fail(checked.error());
   }
-  const auto loaded = load_file_or_newest(options.folder);
+  const auto loaded = model_to_export(options);
   if (!loaded) return output.fail(loaded.error());
   for (const std::string& warning : loaded->skipped) output.warn(warning);
   const auto weights = weights_of(loaded->checkpoint);
@@ -75,16 +108,20 @@ int export_weights(const ExportOptions& options) {
 
 void declare_export(CLI::App& program, int& exit_code) {
   auto options = std::make_shared<ExportOptions>();
-  CLI::App* command =
-      program.add_subcommand("export", "Write the weights in a checkpoint as a safetensors file");
+  CLI::App* command = program.add_subcommand(
+      "export", "Write the weights of a checkpoint or a live run as safetensors");
   command
-      ->add_option("FOLDER", options->folder,
-                   "Folder whose newest good checkpoint is exported, or one checkpoint file")
+      ->add_option(
+          "FOLDER", options->folder,
+          "Folder whose newest good checkpoint is exported, one checkpoint file, or a live run's "
+          "invite. Leave it out with MOSHPIT_INVITE or --invite-file")
       ->required();
-  command->add_option("FILE", options->file, "File to write; an existing one is replaced")
-      ->required();
+  command->add_option("FILE", options->file, "File to write; an existing one is replaced");
+  declare_invite_file(*command, options->invite_file);
   command->add_flag("--json", options->json, "Print one JSON object per line");
-  command->footer("Example:\n  moshpit export runs/gpt model.safetensors");
+  command->footer(
+      "Examples:\n  moshpit export runs/gpt model.safetensors\n"
+      "  moshpit export --invite-file run.invite model.safetensors");
   command->callback([options, &exit_code] { exit_code = export_weights(*options); });
 }
 

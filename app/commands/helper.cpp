@@ -10,8 +10,10 @@
 
 #include "app/commands/commands.hpp"
 #include "app/commands/given_invite.hpp"
+#include "app/commands/helper_checkpoints.hpp"
 #include "app/commands/participation.hpp"
 #include "app/options/name_option.hpp"
+#include "app/system/folder_lock.hpp"
 #include "app/system/interrupt.hpp"
 #include "app/system/output.hpp"
 #include "app/training/progress_lines.hpp"
@@ -23,6 +25,7 @@ struct HelperOptions {
   std::string invite;
   std::string invite_file;
   PeerOptions peer;
+  HelperCheckpoints::Options checkpoints;
   bool json = false;
 };
 
@@ -45,13 +48,30 @@ void tell_helper_status(const Helper& helper, const HelperStatus& status, const 
       status.outbound_only, static_cast<double>(status.bytes_relayed) / 1e6));
 }
 
+Result<void> check_keeping(const Invite& invite) {
+  if (is_premade(invite)) return check_full_access(invite);
+  return Error(
+      ErrorCode::invalid_argument,
+      "A helper keeps checkpoints only as a meeting point: make an invite with its address "
+      "by 'moshpit invite new HOST:PORT'.");
+}
+
 int run_helper(const HelperOptions& options) {
   const Output output(options.json);
   const Interrupt interrupt;
   const auto invite = required_invite(options.invite, options.invite_file);
   if (!invite) return output.fail(invite.error());
-  const auto helper = Helper::start(*invite, options.peer);
+  const bool keeps = !options.checkpoints.folder.empty();
+  const auto allowed = keeps ? check_keeping(*invite) : Result<void>();
+  const auto lock = allowed ? FolderLock::take(options.checkpoints.folder) : allowed.error();
+  if (!lock) return output.fail(lock.error());
+  auto kept = keeps ? newest_kept(options.checkpoints.folder, *invite, output) : std::nullopt;
+  const auto helper = Helper::start(*invite, options.peer, kept);
   if (!helper) return output.fail(helper.error());
+  std::optional<HelperCheckpoints> checkpoints;
+  if (keeps)
+    checkpoints.emplace(**helper, *invite, options.peer.bandwidth, options.checkpoints,
+                        std::move(kept), output);
   HelperStatus last;
   int looks_with_problem = 0;
   for (int look = 0; !interrupt.requested(); look = (look + 1) % looks_between_helper_lines) {
@@ -81,6 +101,17 @@ void declare_helper(CLI::App& program, int& exit_code) {
   command->add_option("--advertise", options->peer.advertise,
                       "Public address of this helper (default: the meeting point's, or the one "
                       "that other peers see)");
+  command->add_option("--checkpoints", options->checkpoints.folder,
+                      "Keep the run's model in this folder, from which machines resume when all "
+                      "trainers are gone. It needs a member's invite");
+  command
+      ->add_option("--checkpoint-seconds", options->checkpoints.seconds,
+                   "Seconds between two downloads of the model")
+      ->capture_default_str()
+      ->check(CLI::Range(1.0, 1e9));
+  command->add_option("--keep", options->checkpoints.keep, "Number of checkpoints to keep")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 1000));
   declare_bandwidth_limit(*command, options->peer.bandwidth);
   declare_name(*command, options->peer.name);
   command->add_flag("--json", options->json, "Print one JSON object per line");

@@ -1,4 +1,4 @@
-// The commands of a run's owner: members, remove, pause, continue, stop and rollback.
+// The commands of a run's owner: members, remove, pause, continue, stop, rollback and plan.
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 #include <functional>
@@ -94,7 +94,7 @@ struct OwnerCommand {
   const char* example = "";
 };
 
-void declare_owner_command(CLI::App& program, const OwnerCommand& spec, int& exit_code) {
+CLI::App& declare_owner_command(CLI::App& program, const OwnerCommand& spec, int& exit_code) {
   auto options = std::make_shared<OrderOptions>();
   CLI::App* command = program.add_subcommand(spec.name, spec.help);
   if (spec.argument != nullptr) {
@@ -109,6 +109,26 @@ void declare_owner_command(CLI::App& program, const OwnerCommand& spec, int& exi
     const auto owner = Owner::open(options->key_file);
     exit_code = owner ? action(*owner, options->argument, output) : output.fail(owner.error());
   });
+  return *command;
+}
+
+void declare_plan_command(CLI::App& program, int& exit_code) {
+  auto length = std::make_shared<RunLength>();
+  auto checkpoint = std::make_shared<std::string>();
+  const auto sign = [=](const Owner& owner, const std::string&, const Output& output) {
+    return tell_receipt(owner.sign_plan(*length, *checkpoint), output);
+  };
+  CLI::App& command = declare_owner_command(
+      program,
+      {"plan", "Owner: refuse other models and options than the run's, or set its length", sign,
+       nullptr, nullptr, " --steps 20000"},
+      exit_code);
+  command.add_option("checkpoint", *checkpoint,
+                     "A checkpoint file or folder with the plan (default: that of the live run)");
+  command.add_option("--steps", length->steps, "A new length, in optimizer steps per machine")
+      ->check(CLI::Range(1, 1'000'000'000));
+  command.add_option("--samples", length->samples, "A new length, in samples of all machines")
+      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53));
 }
 
 OwnerAction ordering(Result<OrderReceipt> (Owner::*order)() const) {
@@ -142,6 +162,7 @@ void declare_orders(CLI::App& program, int& exit_code) {
             " good.checkpoint"}}) {
     declare_owner_command(program, command, exit_code);
   }
+  declare_plan_command(program, exit_code);
 }
 
 }  // namespace moshpit

@@ -11,9 +11,9 @@
 #include "net/listen_address.hpp"
 #include "net/network.hpp"
 #include "net/tcp_transport.hpp"
+#include "owner/personal_invite.hpp"
 #include "peer/listening.hpp"
 #include "peer/option_checks.hpp"
-#include "owner/personal_invite.hpp"
 #include "train/memory_check.hpp"
 
 namespace moshpit {

@@ -42,6 +42,10 @@ int Output::fail(const Error& error) const {
     say("The owner has rolled the run back. Entering it again.");
     return enter_again;
   }
+  if (error.cause() == ErrorCause::checkpoint_fetched) {
+    say(error.message());
+    return enter_again;
+  }
   event({{"event", "error"}, {"message", error.message()}});
   write(stderr, "moshpit: " + error.message() + "\n");
   const bool is_impossible =

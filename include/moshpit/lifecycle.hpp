@@ -6,12 +6,14 @@
 //   fit_checkpoint(checkpoint, peer, steps, folder);
 //   trainer = Trainer::resume(peer, model, checkpoint);
 //
-// After an error with ErrorCause::rolled_back, from any of these or from Trainer::finish(), destroy
-// the trainer and the peer, reset the optimizer, and begin again at the first line.
+// After an error with ErrorCause::rolled_back or checkpoint_fetched, from any of these or from
+// Trainer::finish(), destroy the trainer and the peer, reset the optimizer, and begin again at the
+// first line.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -46,7 +48,8 @@ struct Course {
   std::string reason{};    // one line for the log, with all that changes
   bool has_changes = false;
   std::optional<Invite> invite{};
-  std::uint64_t rollback = 0;  // that the checkpoint follows, for Arrival
+  std::uint64_t rollback = 0;    // that the checkpoint follows, for Arrival
+  std::uint64_t saved_step = 0;  // of the checkpoint, as its file counts
 };
 
 // What a machine brings to enter().
@@ -70,10 +73,16 @@ void mark_for_auto_mode(Invite& invite);
 // checkpoints into a subfolder, and takes the rollback's own if the folder has no later one. The
 // folder may be empty or missing, which gives ErrorCause::no_checkpoint. If the checkpoint is the
 // run's last, it first asks the meeting points for newer orders, which can take some seconds.
+// It also takes what enter() has fetched from a helper.
 Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& invite,
                                                 const std::string& folder);
 Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& invite,
                                                 const std::string& folder, Loading loading);
+
+// Downloads the live run's shared model, as an observer. It has no optimizer state that the peers
+// do not share. Errors: those of meet() and Peer::download_state().
+Result<Checkpoint> fetch_checkpoint(const Invite& invite, const BandwidthLimit& bandwidth = {},
+                                    const std::stop_token& stop = {});
 
 // Pure. A stopped run may change everything but its model and its mode. Errors: incompatible, and
 // ErrorCause::checkpoint_ahead.

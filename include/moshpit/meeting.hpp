@@ -41,6 +41,9 @@ struct Arrival {
   // If false, checkpoint_step only decides who starts the run, and never moves a live one forward.
   bool overtakes = true;
   std::uint64_t rollback = 0;  // that the checkpoint follows: Course::rollback
+  // Set by enter(): the checkpoint's step in its file, or 0. If there is no run and a helper keeps
+  // a later checkpoint, meet() fetches that and ends with ErrorCause::checkpoint_fetched.
+  std::optional<std::uint64_t> saved_step{};
 };
 
 // Called on the thread of meet(), several times a second with a pre-made invite, and otherwise
@@ -51,7 +54,8 @@ using WhileWaiting = std::function<bool(const std::string& news)>;
 // Joins the run of any invite, and keeps trying while nobody answers. With a pre-made invite and a
 // plan, it starts the run if there is none and no other peer has a newer checkpoint. Unless the
 // options say where to listen, it takes a meeting point's port if one is free. Errors:
-// incompatible, with the difference between the plans; cancelled; and those of Peer::join_run().
+// incompatible, with the difference between the plans; ErrorCause::run_complete; cancelled; and
+// those of Peer::join_run().
 Result<Peer> meet(const Invite& invite, const Arrival& arrival, const PeerOptions& options,
                   const WhileWaiting& while_waiting = {});
 

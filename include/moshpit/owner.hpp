@@ -51,6 +51,21 @@ struct OrderReceipt {
   std::string sentence;  // says what has happened, and what is left to do
 };
 
+// At most one is not 0. The steps are each machine's optimizer steps, and the samples those of all.
+struct RunLength {
+  std::uint64_t steps = 0;
+  std::uint64_t samples = 0;
+};
+
+struct OwnersTerms {
+  RunLength length{};     // if the owner has set one, which a machine's plan must then have
+  bool is_guest = false;  // as in OwnerStatus
+};
+
+// For a machine that is about to make its plan. With a personal invite, it asks the meeting points,
+// which can take some seconds. `folder` is PeerOptions::orders_folder.
+OwnersTerms owners_terms(const Invite& invite, const std::string& folder);
+
 class Owner {
  public:
   // Writes the key of a new run to `file`, which must not exist. The meeting points are as for
@@ -63,7 +78,7 @@ class Owner {
   // For the owner's own machines, with the name "owner". It cannot give orders.
   const Invite& own_invite() const { return own_invite_; }
 
-  // For any number of one person's machines. It needs no connection, and is noted in FILE.members.
+  // For any number of one person's machines. It works offline too, and is noted in FILE.members.
   Result<Invite> invite(const std::string& name, const InviteTerms& terms = {}) const;
 
   // It also brings the latest order to the machines that are online.
@@ -77,6 +92,11 @@ class Owner {
   Result<OrderReceipt> resume() const;
   // The trainers make the final averages, save, and end as at the end of the run.
   Result<OrderReceipt> stop() const;
+  // Binds the run to the plan of the checkpoint (a file or a folder), or else to the live run's:
+  // guests with another one are refused. A length replaces that of the scripts from their next
+  // start, and ends a stop. Error: invalid_argument, also if the live run would then be refused.
+  Result<OrderReceipt> sign_plan(const RunLength& length = {},
+                                 const std::string& checkpoint = "") const;
   // All machines go on from this checkpoint file of the run, or from the newest in a folder. A
   // paused run stays paused. It blocks until one trainer has the file, or none has come for a
   // minute. Errors: invalid_argument, and those of load_checkpoint().

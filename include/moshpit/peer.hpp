@@ -72,6 +72,7 @@ struct OwnerStatus {
   // Why this peer leaves the run by itself: ErrorCause::dismissed or rolled_back.
   std::optional<Error> dismissal{};
   std::string problem{};  // with storing the orders; empty if there is none
+  bool is_guest = false;  // the invite is not the owner's own, so it cannot end the run early
 };
 
 // What a peer knows at one moment.
@@ -318,6 +319,9 @@ class Peer {
   // Tells the others that this peer has just saved a checkpoint of that step, for its age on the
   // page. Trainer::save_checkpoint() does so itself.
   void publish_checkpoint(std::uint64_t step);
+  // Tells the meeting points that this peer has the run's final model, and waits up to 3 s for
+  // them. Trainer::finish() does so itself.
+  void publish_completion();
   // Adds this peer's goodput to what it publishes. A Trainer does so itself.
   void publish_time_use(const TimeUse& use);
 

@@ -38,7 +38,9 @@ enum class ErrorCause {
   proxy,                // neither a direct connection nor the HTTP proxy got through
   dismissed,    // the owner has removed this member or stopped the run, or the invite has expired
   rolled_back,  // the run's owner has rolled it back: enter it again (lifecycle.hpp)
-  rollback_failed,  // this machine's files do not let it follow that
+  rollback_failed,  // this machine's files do not let it follow that, or a helper
+  run_complete,  // a meeting point knows that the run has ended, and this machine lacks its model
+  checkpoint_fetched,  // from a helper: enter the run again (lifecycle.hpp)
 };
 
 class Error {

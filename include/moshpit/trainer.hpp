@@ -131,7 +131,10 @@ class Trainer {
 
   // Ends the run for all peers where it is, as for early stopping. Blocks until finished(), so that
   // finish() follows. Error: invalid_argument in an endless run, which has no closing steps.
+  // A guest of a run that has an owner only leaves it.
   Result<void> end_run();
+  // The same for a caller that has done all the work of the plan by its own count, even a guest.
+  Result<void> complete_run();
 
   // The caller has changed the weights far more than optimizer steps do, as by initializing a layer
   // anew. Call it before the next after_batch(), or the change may be dropped as an outlier. In

@@ -41,7 +41,7 @@ class Error(Exception):
 
     `code` is "invalid_argument", "refused", "unreachable", "address_in_use", "incompatible",
     "bad_data", "io" or "cancelled". `cause` tells some errors of one code apart, such as
-    "no_checkpoint", "corrupt_checkpoints" and "dismissed" (by the run's owner).
+    "no_checkpoint", "corrupt_checkpoints", "run_complete" and "dismissed" (by the run's owner).
     """
 
     def __init__(self, code: str, message: str, cause: str = "other") -> None:

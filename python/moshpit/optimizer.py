@@ -16,6 +16,7 @@ from moshpit import Error
 from moshpit._base import environment, log, versions
 from moshpit._base.arguments import positive_number, whole_number
 from moshpit._base.patches import Patches
+from moshpit._base.weak_calls import calling
 from moshpit._data.batches import BatchWatch
 from moshpit._data.feed import Feed
 from moshpit._data.pace import Pace
@@ -121,12 +122,11 @@ class Optimizer(Optimizers):
         self._given: OneOrMore = self._prepared.wrapper if self._prepared else self.members
         self.inner = as_one(self.members)
         self.batch_size = positive_number("batch_size", batch_size)
-        length = self._length = length_from(steps, samples, self.batch_size * count_of_ranks(),
-                                            keep_batch, options)
-        settings = RunSettings(length, environment.applied_to(
+        own = length_from(steps, samples, self.batch_size * count_of_ranks(), keep_batch, options)
+        settings = RunSettings(own, environment.applied_to(
             {"run": run, "checkpoints": checkpoints, "page": page, "gpu_cache": gpu_cache,
              **options}))
-        self.steps = length.steps
+        self._length, self.steps = settings.length, settings.length.steps
         self._next_batch_size: Optional[float] = None
         if checkpoint_every is not None:
             positive_number("checkpoint_every", checkpoint_every)
@@ -137,7 +137,7 @@ class Optimizer(Optimizers):
         self._patches = Patches()
         weakref.finalize(self, self._patches.close)
         self._schedule, self._ranks, self._probe = Schedule(self._patches), Ranks(), WeightProbe()
-        self._schedule.pace = length.pace
+        self._schedule.pace = self._length.pace
         self._feed = Feed(self._ranks)
         self._pace = Pace(self._feed, model, keep_batch)
         self._loop = LoopState(self.inner, self._schedule, self._feed, self._ranks)
@@ -292,10 +292,16 @@ class Optimizer(Optimizers):
         """Ends the run on all machines, as for early stopping, and marks it as finished.
 
         It makes the final averages, so all peers hold the same model. The others see `finished`
-        after their next step(). Under torchrun, all ranks must call it.
+        after their next step(). Under torchrun, all ranks must call it. A guest only leaves.
         """
-        if not self.finished:
+        self._end_run(is_early=True)
+
+    def _end_run(self, is_early: bool = False) -> None:
+        """Unless it is early, the script has done all the work that it asked for."""
+        if not self.finished and self._membership.may_end(is_early, self.progress):
             self._together(self._membership.end_run)
+        elif not self.finished:
+            self._close(together=True)
 
     def zero_grad(self, *args: Any, **kwargs: Any) -> None:
         if self._prepared:  # which keeps them during a gradient accumulation
@@ -344,8 +350,8 @@ class Optimizer(Optimizers):
         self._process = os.getpid()
         me = weakref.ref(self)  # an optimizer that the script has dropped leaves the run
         environment.note_joining()
-        self._termination = Termination(_calling(me, Optimizer._interrupt),
-                                        _calling(me, Optimizer._stop_outside_a_step),
+        self._termination = Termination(calling(me, Optimizer._interrupt),
+                                        calling(me, Optimizer._stop_outside_a_step),
                                         self._ranks.count > 1)
         weakref.finalize(self, self._termination.close)
         self._is_closed, self._first_invite, self.seed = False, "", self._ranks.index
@@ -367,12 +373,12 @@ class Optimizer(Optimizers):
         if self._prepared:
             self._prepared.redirect(self._step, self._patches)
         for one in self.members if hasattr(self.inner, "register_step_pre_hook") else ():
-            hook = one.register_step_pre_hook(_calling(me, Optimizer._inner_step_begins, one))
+            hook = one.register_step_pre_hook(calling(me, Optimizer._inner_step_begins, one))
             self._patches.callback(hook.remove)
-            hook = one.register_step_post_hook(_calling(me, lambda o: o._model.turns.step_ended()))
+            hook = one.register_step_post_hook(calling(me, lambda o: o._model.turns.step_ended()))
             self._patches.callback(hook.remove)
             self._patches.set(one, "_step_supports_amp_scaling", False)  # we clip unscaled ones
-        atexit.register(_calling(me, Optimizer._close))
+        atexit.register(calling(me, Optimizer._close))
 
     def _join(self, timeout: float) -> None:
         self._membership.start(timeout)
@@ -489,12 +495,3 @@ class Optimizer(Optimizers):
         if not (self._is_busy or self.finished):
             self._shared.close()
             self._model.turns.step_begins(member, self._model._mode)
-
-
-def _calling(known: "weakref.ref[Optimizer]",
-             method: Callable[..., None], *arguments: object) -> Callable[..., None]:
-    def call(*_: object) -> None:
-        if (optimizer := known()) is not None:
-            method(optimizer, *arguments)
-
-    return call

@@ -7,6 +7,7 @@ from typing import Callable, NamedTuple, Optional, Union
 
 from moshpit import Error
 from moshpit._base import log
+from moshpit._base.arguments import whole_number
 from moshpit._base.waiting import interruptibly
 from moshpit._moshpit import _OrderReceipt, _Owner
 
@@ -95,6 +96,16 @@ class Owner:
     def stop(self) -> Receipt:
         """Ends the run like Optimizer.end_run(), so all machines hold the same model."""
         return _give(self._owner.stop)
+
+    def plan(self, checkpoint: _Path = "", *, steps: Optional[int] = None,
+             samples: Optional[int] = None) -> Receipt:
+        """Refuses guests whose model or options are not those of the checkpoint, or the live run.
+
+        `steps` or `samples` replaces the length in all scripts, from their next start.
+        """
+        length = [0 if value is None else whole_number(name, value)
+                  for name, value in (("steps", steps), ("samples", samples))]
+        return _give(lambda: self._owner.sign_plan(length[0], length[1], checkpoint))
 
     def rollback(self, checkpoint: _Path) -> Receipt:
         """Makes all machines go on from a checkpoint file of this run, or the newest in a folder.

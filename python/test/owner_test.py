@@ -21,6 +21,7 @@ from optimizer_runs import (
     step,
     weights,
 )
+from torch.optim.lr_scheduler import LambdaLR
 
 STEPS = 100_000
 
@@ -124,6 +125,49 @@ class Owned(OptimizerRuns):
                           "bob": ("invited", ["bob"]), "offline": ("removed", [])})
         self.owner.stop()
         self.assertEqual(alice.result(), bob.result())
+
+    def join(self, invite, listen, **options):
+        model = small_model()
+        optimizer = moshpit.Optimizer(
+            model, torch.optim.AdamW(model.parameters(), lr=1.0), batch_size=BATCH, run=invite,
+            listen=listen, **options)
+        self.addCleanup(optimizer.close)
+        return model, optimizer
+
+    def test_a_guests_end_run_only_leaves(self):
+        model, own = self.join(self.owner.own_invite, self.point, steps=STEPS)
+        _, guest = self.join(self.owner.invite("guest"), free_address(), steps=STEPS)
+        with self.assertLogs("moshpit", logging.WARNING) as logs:
+            guest.end_run()
+        self.assertIn("Only the owner", logs.output[0])
+        self.assertTrue(guest.finished)
+        hasty, guest = self.join(self.owner.invite("guest"), free_address(), steps=STEPS)
+        with self.assertLogs("moshpit", logging.WARNING):
+            for _, batches in guest.epochs([batch_of(0)] * (STEPS // 2)):
+                step(hasty, guest, next(batches))
+        for number in range(20):
+            step(model, own, batch_of(number))
+        self.assertFalse(own.finished)
+        own.end_run()
+        self.assertTrue(own._membership.is_complete)
+
+    def test_the_owner_extends_a_run_of_unchanged_scripts(self):
+        def rates_of_script():
+            model, optimizer = self.join(
+                invite, self.point, samples=10 * BATCH, checkpoints=self.path / "guest",
+                scheduler=lambda inner: LambdaLR(inner, lambda done: 1 - done / 10))
+            rates = []
+            while not optimizer.finished:
+                rates.append(round(optimizer.param_groups[0]["lr"], 3))
+                step(model, optimizer, batch_of(len(rates)))
+            optimizer.close()
+            return rates
+
+        invite = self.owner.invite("guest")
+        self.assertEqual(len(rates_of_script()), 10)
+        with self.assertWarnsRegex(moshpit.TrainingWarning, "sets the run's length"):
+            self.owner.plan(self.path / "guest", samples=20 * BATCH)
+        self.assertEqual(rates_of_script(), [0.5, 0.5, 0.4, 0.4, 0.3, 0.3, 0.2, 0.2, 0.1, 0.1])
 
     def test_an_order_that_reaches_nobody_is_a_warning(self):
         with self.assertWarnsRegex(moshpit.TrainingWarning, "No machine was reached"):

@@ -46,6 +46,7 @@ Utterance read_question(Protocol protocol, ByteView payload) {
     case Protocol::orders:
     case Protocol::roster:
     case Protocol::rollback:
+    case Protocol::shelf:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -88,6 +89,7 @@ Utterance read_answer(Protocol protocol, ByteView payload) {
     case Protocol::orders:
     case Protocol::roster:
     case Protocol::rollback:
+    case Protocol::shelf:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:
@@ -122,6 +124,7 @@ Utterance read_message(Protocol protocol, ByteView payload) {
     case Protocol::orders:
     case Protocol::roster:
     case Protocol::rollback:
+    case Protocol::shelf:
     case Protocol::punch:
     case Protocol::sighting:
     case Protocol::proximity:

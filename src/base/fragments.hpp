@@ -89,6 +89,20 @@ inline std::uint64_t optimizer_steps_until(const RunPlan& plan, std::uint64_t st
   return counts_local_steps(plan) ? local_steps_until(plan, steps) : steps / plan.fragments;
 }
 
+// steps_for(), for the layers below the trainer.
+inline std::uint64_t averaging_steps_for(const RunPlan& plan, std::uint64_t local_steps) {
+  const bool by_time = plan.period_time > Duration{0};  // nobody knows how many local steps that is
+  // A plan that divides by nothing is refused when the run starts, with a sentence.
+  const std::uint64_t period = std::max(plan.period, 1u);
+  const std::uint64_t changes_between_states = std::max(plan.state_every, 2u) - 1;
+  const std::uint64_t together = plan.mode == TrainingMode::collective || by_time
+                                     ? local_steps
+                                     : (local_steps + period - 1) / period;
+  if (is_streamed(plan)) return together * plan.fragments + 1;
+  if (plan.mode == TrainingMode::moshpit_sgd) return together + 1;
+  return together + together / changes_between_states + 1;
+}
+
 // Whether replicas are compared exactly in this step. Each fragment has its own period for that.
 inline bool is_check(const RunPlan& plan, std::uint64_t step) {
   if (plan.mode == TrainingMode::moshpit_sgd || (plan.steps > 0 && step >= plan.steps))

@@ -198,18 +198,6 @@ std::string warning_of(const HealthVerdict& verdict, const std::string& file,
 
 }  // namespace
 
-const Checkpoint::Section* Checkpoint::find(const std::string& name) const {
-  const auto section = std::ranges::find(sections, name, &Section::name);
-  return section == sections.end() ? nullptr : &*section;
-}
-
-std::span<const float> Checkpoint::values_of(const std::string& name) const {
-  const Section* const section = find(name);
-  if (section == nullptr) return {};
-  const auto in_file = spilled.find(name);
-  return in_file != spilled.end() ? std::span<const float>(in_file->second) : section->values;
-}
-
 Result<Checkpoint> read_checkpoint(FileSystem& files, const std::string& file, Loading loading) {
   auto reader = files.open(file);
   if (!reader) return reader.error();
@@ -390,16 +378,35 @@ Result<void> CheckpointFolder::renumber(const Checkpoint& checkpoint) {
   return files_.sync_folder(folder_);
 }
 
+// A file that cannot be read just now may be the newest good one.
 Result<void> CheckpointFolder::move_away_before(std::uint64_t rollback, const RunId& run) {
+  const auto is_later = [&](const std::string& file) -> Result<bool> {
+    const auto reader = files_.open(file);
+    const auto beginning = reader ? read_beginning(**reader, file) : reader.error();
+    if (!beginning && beginning.error().code() == ErrorCode::io) return beginning.error();
+    return beginning && rollback_before(beginning->header.checkpoint, run) >= rollback;
+  };
+  return move_into(fmt::format("before-rollback-{}", rollback), is_later);
+}
+
+Result<void> CheckpointFolder::set_all_aside() {
   const auto names = files_.names_in(folder_);
   if (!names) return names.error();
-  const std::string subfolder = path(fmt::format("before-rollback-{}", rollback));
+  int number = 1;
+  while (std::ranges::count(*names, fmt::format("earlier-{}", number)) > 0) ++number;
+  return move_into(fmt::format("earlier-{}", number), [](const std::string&) { return false; });
+}
+
+Result<void> CheckpointFolder::move_into(
+    const std::string& subfolder, const std::function<Result<bool>(const std::string&)>& stays) {
+  const auto names = files_.names_in(folder_);
+  if (!names) return names.error();
   for (const std::string& name : *names) {
-    if (!is_name(name)) continue;
-    const auto header = read_header(files_, path(name));
-    if (header && rollback_before(header->checkpoint, run) >= rollback) continue;
-    auto done = files_.make_folder(subfolder);
-    if (done) done = files_.rename(path(name), fmt::format("{}/{}", subfolder, name));
+    const Result<bool> is_left = is_name(name) ? stays(path(name)) : true;
+    if (!is_left) return is_left.error();
+    if (*is_left) continue;
+    auto done = files_.make_folder(path(subfolder));
+    if (done) done = files_.rename(path(name), fmt::format("{}/{}", path(subfolder), name));
     if (!done) return done;
   }
   return files_.sync_folder(folder_);
@@ -473,26 +480,6 @@ std::optional<Divergence> CheckpointFolder::divergence() {
   const HealthVerdict verdict = stored->back().verdict();
   if (verdict.health != Health::diverged) return std::nullopt;
   return Divergence{verdict.reason, file_of(verdict.last_good_step)};
-}
-
-Result<std::string> save_checkpoint(const std::string& folder, const Checkpoint& checkpoint,
-                                    std::size_t keep) {
-  auto found = CheckpointFolder::at(folder);
-  return found ? found->save(checkpoint, keep) : found.error();
-}
-
-Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder) {
-  return load_newest_checkpoint(folder, Loading::in_memory);
-}
-
-Result<LoadedCheckpoint> load_newest_checkpoint(const std::string& folder, Loading loading) {
-  auto found = CheckpointFolder::at(folder);
-  return found ? found->load_newest(loading) : found.error();
-}
-
-Result<Checkpoint> load_checkpoint(const std::string& file) {
-  const auto files = files_at(file);
-  return files ? read_checkpoint(**files, file) : files.error();
 }
 
 }  // namespace moshpit

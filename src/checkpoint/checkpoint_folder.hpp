@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <span>
@@ -46,6 +47,8 @@ class CheckpointFolder {
   Result<void> renumber(const Checkpoint& checkpoint);
   // Moves the checkpoints from before that rollback into a subfolder, which no save touches.
   Result<void> move_away_before(std::uint64_t rollback, const RunId& run);
+  // Moves all checkpoints into a new subfolder, earlier-N.
+  Result<void> set_all_aside();
 
   Result<LoadedCheckpoint> load_newest(Loading loading = Loading::in_memory);
   // Empty unless the newest checkpoint has diverged.
@@ -53,6 +56,8 @@ class CheckpointFolder {
 
  private:
   Result<void> remove_unfinished();
+  Result<void> move_into(const std::string& subfolder,
+                         const std::function<Result<bool>(const std::string& file)>& stays);
   // `next`: the checkpoint that is about to be saved, if any.
   Result<std::vector<StoredCheckpoint>> survey(const Checkpoint* next);
   void judge_version_1(std::span<StoredCheckpoint> stored, const Checkpoint* next);

@@ -36,6 +36,14 @@ Digest holders_statement(ByteView binding, Role role, const PeerId& holder) {
       .digest();
 }
 
+bool has_removals_of(const Orders& orders, const Orders& other) {
+  return std::ranges::all_of(other.removals, [&orders](const Removal& wanted) {
+    return std::ranges::any_of(orders.removals, [&wanted](const Removal& one) {
+      return one.name == wanted.name && one.order >= wanted.order;
+    });
+  });
+}
+
 }  // namespace
 
 RunId owned_run_id(ByteView owner_key) {
@@ -63,10 +71,26 @@ std::optional<Orders> verified_orders(const Credentials& checker, ByteView owner
 }
 
 bool supersedes(ByteView orders, ByteView known) {
-  const auto rank = [](ByteView bytes) {
-    return std::pair(decode_signed_orders(bytes).value_or(Orders()).number, as_text(bytes));
-  };
-  return rank(orders) > rank(known);
+  const Orders next = decode_signed_orders(orders).value_or(Orders());
+  const Orders last = decode_signed_orders(known).value_or(Orders());
+  return std::pair(next.number, as_text(orders)) > std::pair(last.number, as_text(known)) &&
+         next.rollback.order >= last.rollback.order && next.plan.order >= last.plan.order &&
+         has_removals_of(next, last);
+}
+
+Orders merged(Orders one, Orders other) {
+  if (other.number > one.number) std::swap(one, other);
+  if (other.rollback.order > one.rollback.order) one.rollback = other.rollback;
+  if (other.plan.order > one.plan.order) one.plan = other.plan;
+  for (const Removal& removal : other.removals) {
+    const auto known = std::ranges::find(one.removals, removal.name, &Removal::name);
+    if (known == one.removals.end()) {
+      one.removals.push_back(removal);
+    } else {
+      known->order = std::max(known->order, removal.order);
+    }
+  }
+  return one;
 }
 
 bool is_removed(const Grant& grant, const Orders& orders) {
@@ -90,7 +114,11 @@ OrderNews Authority::hear(ByteView signed_orders) {
   if (signed_orders.empty()) return OrderNews::outdated;
   auto orders = verified_orders(*checker_, ownership_.owner_key, signed_orders);
   if (!orders) return OrderNews::forged;
-  if (!supersedes(signed_orders, ownership_.orders)) return OrderNews::outdated;
+  if (supersedes(ownership_.orders, signed_orders)) return OrderNews::outdated;
+  if (!supersedes(signed_orders, ownership_.orders)) {
+    rival_ = merged(*std::move(orders), rival_.value_or(Orders()));
+    return OrderNews::conflicting;
+  }
   orders_ = *std::move(orders);
   ownership_.orders = to_bytes(signed_orders);
   return OrderNews::adopted;
@@ -110,6 +138,16 @@ std::optional<Grant> Authority::grant_of(const Hello& hello, ByteView binding, R
   const Digest statement = holders_statement(binding, role, hello.sender.id);
   return keeps_to_role && checker.verify(grant->key, statement, hello.badge.proof) ? grant
                                                                                    : std::nullopt;
+}
+
+void Authority::note_grant(const std::string& name, ByteView signed_grant) {
+  if (noted_.size() < Roster::most_linked) noted_.try_emplace(name, to_bytes(signed_grant));
+}
+
+std::vector<Bytes> Authority::noted_grants() const {
+  std::vector<Bytes> grants;
+  for (const auto& [name, grant] : noted_) grants.push_back(grant);
+  return grants;
 }
 
 std::optional<RefusalReason> Authority::objection_to(const Grant& grant) const {

@@ -62,6 +62,27 @@ TEST_F(AuthorityTest, TwoOrdersWithOneNumberHaveOneWinner) {
   EXPECT_EQ(alice.signed_orders(), bob.signed_orders());
 }
 
+TEST_F(AuthorityTest, OrdersFromAnOldCopyOfTheKeyUndoNoRemoval) {
+  ASSERT_EQ(alice.hear(signed_by(owner, Orders{2, RunCommand::train, {{"bob", 2}}})),
+            OrderNews::adopted);
+  EXPECT_EQ(alice.hear(signed_by(owner, Orders{5, RunCommand::pause})), OrderNews::conflicting);
+  EXPECT_EQ(alice.hear(signed_by(owner, Orders{1, RunCommand::train, {{"eve", 1}}})),
+            OrderNews::conflicting);
+  EXPECT_EQ(alice.objection_to({"bob"}), RefusalReason::removed);
+  Orders both = merged(alice.orders(), alice.rival().value());
+  ++both.number;
+  ASSERT_EQ(alice.hear(signed_by(owner, both)), OrderNews::adopted);
+  EXPECT_EQ(alice.orders().command, RunCommand::pause);
+  for (const char* name : {"bob", "eve"}) EXPECT_TRUE(alice.objection_to({name})) << name;
+}
+
+TEST_F(AuthorityTest, NorARollbackOrAPlan) {
+  const Bytes stale = signed_by(owner, Orders{5});
+  EXPECT_FALSE(supersedes(stale, signed_by(owner, Orders{.number = 2, .rollback = {2}})));
+  EXPECT_FALSE(supersedes(stale, signed_by(owner, Orders{.number = 2, .plan = {2}})));
+  EXPECT_TRUE(supersedes(stale, signed_by(owner, Orders{2})));
+}
+
 TEST_F(AuthorityTest, AGrantAdmitsOnlyItsHolderInItsRole) {
   const Authority bob = authority_with({"bob"}, owner);
   EXPECT_TRUE(admits(hello_of(bob)));

@@ -55,6 +55,7 @@ enum class Protocol : std::uint8_t {
   roster = 19,
   rollback = 20,
   fleet = 21,
+  shelf = 22,
 };
 
 // What a floor above offers to other peers under one protocol number. It outlives the Network or

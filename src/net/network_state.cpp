@@ -212,6 +212,7 @@ void Network::State::greeted(Conversation& with) {
   const bool was_introduced = with.path() == Path::lan || with.path() == Path::punched;
   if (was_introduced && !with.theirs().observer) note_link(introduced_, peer, true);
   note_link(relayed_, peer, !is_direct(peer) && !with.theirs().observer);
+  if (with.grant()) authority_->note_grant(with.grant()->name, with.theirs().badge.grant);
   if (authority_ && with.theirs().badge.orders != authority_->signed_orders()) send_orders(with);
   if (superfluous) conversations_.at(*superfluous)->say_farewell(leaving_);
   if (leaving_) retire_for_leaving();

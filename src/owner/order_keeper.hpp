@@ -3,13 +3,12 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
 
-#include "checkpoint/file_system.hpp"
 #include "net/network.hpp"
 #include "owner/order_store.hpp"
 #include "owner/roster.hpp"
+#include "peer/file_transfer.hpp"
 
 namespace moshpit {
 
@@ -25,26 +24,23 @@ class OrderKeeper final : private Service {
   const std::string& problem() const { return problem_; }
   bool has_rollback() const;
   // When a peer last got a part of that file from this one.
-  Time last_gave() const { return last_gave_; }
+  Time last_gave() const { return giver_.last_gave(); }
   // Tries each linked peer once. The file is kept only if it has the digest that the owner signed.
   Task<bool> fetch_rollback();
 
  private:
   Task<Bytes> answer(Contact from, Bytes question) override;
   void hear(const PeerId& /*from*/, Bytes /*message*/) override {}
-  void disconnected(const PeerId& peer, LinkEnd end) override;
+  void disconnected(const PeerId& peer, LinkEnd /*end*/) override { giver_.forget(peer); }
 
   void store_orders();
-  Bytes read_block(const BlockQuestion& asked) const;
-  Task<bool> fetch_from(Contact source, Rollback rollback);
 
   Network& network_;
   OrderStore store_;
   std::function<void()> changed_;
   RosterDesk roster_;
   std::string problem_;
-  std::optional<PeerId> taker_;
-  Time last_gave_{};
+  FileGiver giver_;
 };
 
 }  // namespace moshpit

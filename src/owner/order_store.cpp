@@ -5,15 +5,17 @@
 #include <string_view>
 #include <utility>
 
-#include "base/entropy.hpp"
 #include "checkpoint/file_system.hpp"
 #include "moshpit/typed_path.hpp"
 #include "net/authority.hpp"
+#include "peer/file_transfer.hpp"
 
 namespace moshpit {
 namespace {
 
 constexpr std::string_view orders_mark = "moshpit orders 1\n";
+// With a signed plan, which release 0.4.0 would ignore.
+constexpr std::string_view orders_mark_with_plan = "moshpit orders 2\n";
 // More than the longest orders.
 constexpr std::uint64_t orders_file_limit = std::uint64_t{64} << 10;
 
@@ -35,7 +37,9 @@ Bytes read_orders(const std::string& file) {
   auto reader = SystemFiles().open(file);
   if (!reader || (*reader)->size() > orders_file_limit) return {};
   Bytes bytes(static_cast<std::size_t>((*reader)->size()));
-  if (!(*reader)->read(bytes) || !as_text(bytes).starts_with(orders_mark)) return {};
+  if (!(*reader)->read(bytes)) return {};
+  const std::string_view mark = as_text(bytes).substr(0, orders_mark.size());
+  if (mark != orders_mark && mark != orders_mark_with_plan) return {};
   return to_bytes(ByteView(bytes).subspan(orders_mark.size()));
 }
 
@@ -44,7 +48,9 @@ Result<void> write_orders(const std::string& folder, const std::string& file, By
   if (auto made = files.make_folder(folder); !made) return made;
   const std::string draft = draft_name_for(file);
   auto writer = files.create(draft);
-  Result<void> done = writer ? (*writer)->write(as_bytes(orders_mark)) : writer.error();
+  const bool has_plan = decode_signed_orders(orders).value_or(Orders()).plan.order > 0;
+  const std::string_view mark = has_plan ? orders_mark_with_plan : orders_mark;
+  Result<void> done = writer ? (*writer)->write(as_bytes(mark)) : writer.error();
   if (done) done = (*writer)->write(orders);
   if (done) done = (*writer)->sync();
   if (done) done = files.rename(draft, file);
@@ -59,15 +65,9 @@ Error no_folder_for_orders() {
 
 }  // namespace
 
-std::string draft_name_for(const std::string& file) {
-  RunId random;
-  fill_unpredictably(random.bytes);
-  return file + "." + random.brief() + ".part";
-}
-
 OrderStore::OrderStore(const RunId& run, const std::string& folder) : run_(run.brief()) {
   for (const std::string& one : {folder, state_folder()}) {
-    if (!one.empty()) folders_.push_back(one);
+    if (!one.empty() && !is_url(one)) folders_.push_back(one);
   }
 }
 
@@ -114,6 +114,11 @@ std::optional<std::string> OrderStore::find_rollback(std::uint64_t order) const 
     if (is_there(rollback_in(folder, order))) return rollback_in(folder, order);
   }
   return std::nullopt;
+}
+
+std::string OrderStore::place_for_fetched() const {
+  return folders_.empty() ? ""
+                          : fmt::format("{}/run-{}.fetched.checkpoint", folders_.front(), run_);
 }
 
 Result<std::string> OrderStore::place_for_rollback(std::uint64_t order) const {

@@ -17,7 +17,7 @@ namespace moshpit {
 
 class OrderStore {
  public:
-  // `folder` may be empty.
+  // `folder` may be empty. A URL is ignored, because a peer's loop must not wait for a bucket.
   OrderStore(const RunId& run, const std::string& folder);
 
   // The latest signed orders; empty if there are none. Error: bad_data for a file that the owner
@@ -29,6 +29,8 @@ class OrderStore {
   std::optional<std::string> find_rollback(std::uint64_t order) const;
   // Where such a file is to go. It makes the folder.
   Result<std::string> place_for_rollback(std::uint64_t order) const;
+  // Where a helper's checkpoint waits until it is loaded. Empty if there is no folder.
+  std::string place_for_fetched() const;
 
  private:
   std::string orders_in(const std::string& folder) const;
@@ -37,8 +39,5 @@ class OrderStore {
   std::string run_;
   std::vector<std::string> folders_;  // the given one first
 };
-
-// For a file that takes its name when it is complete. No other process has the same one.
-std::string draft_name_for(const std::string& file);
 
 }  // namespace moshpit

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "base/sanitized.hpp"
+#include "moshpit/trained_model.hpp"
 #include "peer/helper_peer.hpp"
 #include "test/support/order_world.hpp"
 
@@ -71,6 +72,56 @@ TEST(Orders, TheCheckerFindsMachinesThatForgetOrMissThem) {
   EXPECT_EQ(fleet.violation(), "O4: 1 machines lack the latest order");
 }
 
+TEST(Orders, AnOldCopyOfTheKeyUndoesNoRemoval) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    OrderWorld fleet(seed, 8);
+    Random random(seed);
+    fleet.run_for(15s);
+    fleet.owner.orders.removals = {{OrderWorld::member_of(7), 1}};
+    split_at_random(fleet.world, random);
+    fleet.peer(0).give(fleet.owner.sign_next());
+    const Orders stale{5, RunCommand::pause};
+    fleet.peer(1 + random.below(5)).give(fleet.owner.sign(stale));
+    fleet.run_for(10s);
+    fleet.world.heal();
+    fleet.run_for(40s);
+    fleet.owner.orders = merged(fleet.owner.orders, stale);
+    fleet.peer(0).give(fleet.owner.sign_next());
+    fleet.run_for(40s);
+    ASSERT_EQ(fleet.violation(), "") << seed;
+  }
+}
+
+TEST(Orders, AGuestWhoIsFirstCannotChangeASignedPlan) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    OrderWorld fleet(seed, 6);
+    fleet.run_for(15s);
+    fleet.owner.orders.plan = bound_to({.order = 1}, OrderedPeer::small_plan());
+    fleet.peer(0).give(fleet.owner.sign_next());
+    fleet.run_for(1s);
+    fleet.disks[5] = fleet.disks[4] = {};
+    for (std::size_t i = 0; i < 6; ++i) fleet.restart(i, OrderedPeer::small_plan(i < 2 ? 16 : 4));
+    fleet.run_for(60s);
+    ASSERT_EQ(fleet.violation(), "") << seed;
+    for (std::size_t i = 0; i < 6; ++i) EXPECT_EQ(fleet.peer(i).is_member(), i < 2) << i;
+  }
+}
+
+TEST(Orders, ASignedLengthReplacesThatOfThePlanForAll) {
+  RunPlan plan = OrderedPeer::small_plan();
+  plan.steps = steps_for(plan, 160);
+  SignedPlan signed_plan = bound_to({}, plan);
+  RunPlan longer = plan;
+  longer.steps = steps_for(plan, 320);
+  EXPECT_TRUE(objection_to(longer, signed_plan, {"guest"}));
+  EXPECT_FALSE(objection_to(longer, signed_plan, {"owner"}));
+  signed_plan.steps = 320;
+  for (const char* name : {"guest", "owner"}) {
+    EXPECT_FALSE(objection_to(longer, signed_plan, {name})) << name;
+    EXPECT_TRUE(objection_to(plan, signed_plan, {name})) << name;
+  }
+}
+
 TEST(Orders, Reach64PeersWithinFiveSeconds) {
   OrderWorld fleet(1, 64, {.latency_min = 20ms, .latency_max = 150ms, .loss = 0.005});
   fleet.run_for(30s);
@@ -84,9 +135,9 @@ TEST(Orders, Reach64PeersWithinFiveSeconds) {
 // Serves every protocol of the model, and counts what arrives.
 class Eavesdropper final : public Service {
  public:
-  static constexpr std::array protocols{Protocol::match,  Protocol::reduce,   Protocol::train,
-                                        Protocol::pieces, Protocol::replica,  Protocol::extras,
-                                        Protocol::shape,  Protocol::bulletin, Protocol::rollback};
+  static constexpr std::array protocols{
+      Protocol::match,  Protocol::reduce, Protocol::train,    Protocol::pieces,   Protocol::replica,
+      Protocol::extras, Protocol::shape,  Protocol::bulletin, Protocol::rollback, Protocol::shelf};
 
   Eavesdropper(sim::Host& host, Membership membership, std::optional<Address> other)
       : network_(host.loop(), host.transport(), host.credentials(), std::move(membership)),

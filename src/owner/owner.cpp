@@ -12,9 +12,9 @@
 #include "moshpit/meeting.hpp"
 #include "moshpit/typed_path.hpp"
 #include "net/authority.hpp"
-#include "peer/option_checks.hpp"
 #include "owner/owner_files.hpp"
 #include "owner/owner_session.hpp"
+#include "peer/option_checks.hpp"
 
 namespace moshpit {
 namespace {
@@ -59,7 +59,9 @@ Error no_such_member(const std::string& name, const std::map<std::string, RunMem
   std::string names;
   for (const auto& [known, member] : members) names += (names.empty() ? "'" : ", '") + known + "'";
   return {ErrorCode::invalid_argument,
-          fmt::format("The run has no member '{}'. Its members are {}.", name, names)};
+          fmt::format("The run has no member '{0}'. Its members are {1}. If another copy of the "
+                      "key has invited '{0}', first add that name here.",
+                      name, names)};
 }
 
 }  // namespace
@@ -108,8 +110,9 @@ Result<Invite> Owner::invite(const std::string& name, const InviteTerms& terms) 
   if (terms.expires_in && *terms.expires_in < std::chrono::seconds(1)) {
     return Error(ErrorCode::invalid_argument, "An invite must be valid for at least a second.");
   }
-  if (invites_noted(file_).empty()) {  // a restored key must learn of the removals first
-    if (const auto session = Session::open(*this); !session) return session.error();
+  // A restored key must learn of the removals first, or they could void the new invite.
+  if (const auto session = Session::open(*this); !session && invites_noted(file_).empty()) {
+    return session.error();
   }
   const Identity key = Identity::from_secret(private_key_);
   const auto orders = OrderStore(own_invite_.run, folder_of_key(file_)).load(key, key.public_key());
@@ -145,12 +148,7 @@ Result<OrderReceipt> Owner::remove(const std::string& name) const {
   const auto members = members_from(invites_noted(file_), orders, session->machines());
   if (!members.contains(*member)) return no_such_member(*member, members);
   std::erase_if(orders.removals, [&](const Removal& one) { return one.name == *member; });
-  if (orders.removals.size() == Orders::most_removals) {
-    return Error(ErrorCode::invalid_argument,
-                 fmt::format("A run can remove at most {} names. Make a new owner's key, and "
-                             "resume from a checkpoint with its invites.",
-                             Orders::most_removals));
-  }
+  if (orders.removals.size() == Orders::most_removals) return too_many_removals();
   orders.removals.push_back({*member, orders.number});
   const bool was_reached = !session->machines().empty();
   const bool stays_reachable = std::ranges::any_of(session->machines(), [&](const auto& found) {

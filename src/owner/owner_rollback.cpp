@@ -1,16 +1,16 @@
 // Owner::roll_back() (moshpit/owner.hpp).
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <fmt/format.h>
 #include <utility>
 
-#include "base/running_sha256.hpp"
 #include "checkpoint/file_system.hpp"
 #include "codec/finite.hpp"
 #include "moshpit/checkpoint.hpp"
 #include "moshpit/typed_path.hpp"
+#include "moshpit/weights.hpp"
 #include "owner/owner_session.hpp"
+#include "peer/plan_terms.hpp"
 
 namespace moshpit {
 namespace {
@@ -21,21 +21,13 @@ constexpr Duration trainers_return_within = std::chrono::minutes(1);
 struct ChosenCheckpoint {
   std::string file;
   std::uint64_t step = 0;
+  RunPlan plan;
 };
-
-Result<LoadedCheckpoint> load_file_or_folder(const std::string& path) {
-  if (std::error_code unknown; std::filesystem::is_directory(path, unknown)) {
-    return load_newest_checkpoint(path);
-  }
-  auto checkpoint = load_checkpoint(path);
-  if (!checkpoint) return checkpoint.error();
-  return LoadedCheckpoint{*std::move(checkpoint), path, {}};
-}
 
 // After the order, every machine sets its own checkpoints aside. So this one must be usable.
 Result<ChosenCheckpoint> choose_checkpoint(const std::string& typed, const RunId& run) {
-  const auto path = typed_path(typed);
-  const auto loaded = path ? load_file_or_folder(*path) : path.error();
+  const auto path = typed_path_or_url(typed);
+  const auto loaded = path ? load_file_or_newest(*path) : path.error();
   if (!loaded) return loaded.error();
   const Checkpoint& checkpoint = loaded->checkpoint;
   const Checkpoint::Section* const state = checkpoint.find("state");
@@ -45,37 +37,45 @@ Result<ChosenCheckpoint> choose_checkpoint(const std::string& typed, const RunId
   const std::uint64_t last = checkpoint.plan.steps;
   if (last > 0 && checkpoint.step >= last) fault = "is from the end of the run";
   if (checkpoint.run != run) fault = "belongs to another run";
-  if (fault == nullptr) return ChosenCheckpoint{loaded->file, checkpoint.step};
+  if (fault == nullptr) return ChosenCheckpoint{loaded->file, checkpoint.step, checkpoint.plan};
   return Error(ErrorCode::invalid_argument,
                fmt::format("{} {}: choose another checkpoint.", loaded->file, fault));
 }
 
-// A trainer on this machine may move or delete the original at any time, and a user overwrite it.
-Result<void> keep_copy(const std::string& file, const std::string& copy) {
-  const std::string draft = draft_name_for(copy);
-  std::error_code failure;
-  std::filesystem::copy_file(file, draft, failure);
-  if (!failure) std::filesystem::rename(draft, copy, failure);
-  const std::error_code outcome = failure;
-  std::filesystem::remove(draft, failure);
-  if (!outcome) return {};
-  return Error(ErrorCode::io,
-               fmt::format("Cannot copy {} to {}: {}. Free some space, or set XDG_STATE_HOME.",
-                           file, copy, outcome.message()));
+Result<void> copy_all(FileSystem::Reader& reader, FileSystem::Writer& writer) {
+  Bytes block(std::size_t{1} << 20);
+  for (std::uint64_t left = reader.size(); left > 0; left -= block.size()) {
+    block.resize(std::min<std::uint64_t>(block.size(), left));
+    auto done = reader.read(block);
+    if (done) done = writer.write(block);
+    if (!done) return done;
+  }
+  return writer.sync();
 }
 
-Result<Rollback> rollback_to(const std::string& file, std::uint64_t order) {
-  auto reader = SystemFiles().open(file);
-  if (!reader) return reader.error();
-  const std::uint64_t size = (*reader)->size();
-  RunningSha256 digest;
-  Bytes block(std::size_t{1} << 20);
-  for (std::uint64_t done = 0; done < size; done += block.size()) {
-    block.resize(std::min<std::uint64_t>(block.size(), size - done));
-    if (const auto read = (*reader)->read(block); !read) return read.error();
-    digest.add(block);
-  }
-  return Rollback{order, size, digest.finish()};
+// A trainer on this machine may move or delete the original at any time, and a user overwrite it.
+Result<void> keep_copy(const std::string& file, const std::string& copy) {
+  SystemFiles local;
+  const std::string draft = draft_name_for(copy);
+  const auto files = files_at(file);
+  const auto reader = files ? (*files)->open(file) : files.error();
+  const auto writer = reader ? local.create(draft) : reader.error();
+  Result<void> done = writer ? copy_all(**reader, **writer) : writer.error();
+  if (done) done = local.rename(draft, copy);
+  if (done) return done;
+  [[maybe_unused]] const auto removed = local.remove(draft);
+  return Error(ErrorCode::io, done.error().message() + " Free some space, or set XDG_STATE_HOME.");
+}
+
+// The machines would go back to it, and then refuse their scripts.
+Result<void> check_fit(const ChosenCheckpoint& chosen, const std::optional<RunPlan>& live,
+                       const SignedPlan& signed_plan) {
+  const bool fits = live
+                        ? model_digest(*live) == model_digest(chosen.plan)
+                        : signed_plan.elements == 0 || signed_plan.elements == chosen.plan.elements;
+  if (fits) return {};
+  return Error(ErrorCode::invalid_argument,
+               chosen.file + " has another model or mode than the run: choose another checkpoint.");
 }
 
 }  // namespace
@@ -85,11 +85,13 @@ Result<OrderReceipt> Owner::roll_back(const std::string& checkpoint) const {
   auto session = chosen ? Session::open(*this) : chosen.error();
   if (!session) return session.error();
   Orders orders = session->next_orders();
+  const auto fits = check_fit(*chosen, session->live_plan(), orders.plan);
+  if (!fits) return fits.error();
   const auto copy = OrderStore(own_invite_.run, "").place_for_rollback(orders.number);
   const auto kept = copy ? keep_copy(chosen->file, *copy) : copy.error();
-  const auto rollback = kept ? rollback_to(*copy, orders.number) : kept.error();
+  const auto rollback = kept ? offer_of(*copy, orders.number) : kept.error();
   if (!rollback) return rollback.error();
-  orders.rollback = *rollback;
+  orders.rollback = {rollback->number, rollback->size, rollback->digest};
   if (orders.command == RunCommand::stop) orders.command = RunCommand::train;
   session->search_again();  // links do not last while a large file is read
   const bool has_trainers = std::ranges::any_of(

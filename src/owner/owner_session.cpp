@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fmt/format.h>
+#include <set>
 #include <utility>
 
 #include "base/entropy.hpp"
@@ -18,6 +19,13 @@ Invite invite_with(const Identity& owner, Invite of_run, Grant grant) {
   of_run.run = owned_run_id(owner.public_key());
   of_run.personal = {owner.public_key(), std::move(private_key), signed_by(owner, grant)};
   return of_run;
+}
+
+Error too_many_removals() {
+  return {ErrorCode::invalid_argument,
+          fmt::format("A run can remove at most {} names. Make a new owner's key, and resume from "
+                      "a checkpoint with its invites.",
+                      Orders::most_removals)};
 }
 
 std::string folder_of_key(const std::string& file) {
@@ -49,7 +57,35 @@ Result<Owner::Session> Owner::Session::open(const Owner& owner) {
                      "' is without the files that lay beside it, so earlier orders could be "
                      "undone. Restore its whole folder, or try again while the run is up.");
   }
+  auto done = session.learn_names(owner.file_);
+  if (done) done = session.merge_rival_orders();
+  if (!done) return done.error();
   return session;
+}
+
+Result<void> Owner::Session::learn_names(const std::string& key_file) const {
+  std::set<std::string> known;
+  for (const Grant& grant : invites_noted(key_file)) known.insert(grant.name);
+  for (const auto& [peer, machine] : machines_) {
+    for (const Bytes& bytes : machine.grants) {
+      if (known.contains(decode_signed_grant(bytes).value_or(Grant{}).name)) continue;
+      const auto grant = verified_grant(key_, key_.public_key(), bytes);
+      if (!grant) continue;
+      known.insert(grant->name);
+      if (auto noted = note_invite(key_file, *grant); !noted) return noted;
+    }
+  }
+  return {};
+}
+
+Result<void> Owner::Session::merge_rival_orders() {
+  const std::optional<Orders>& rival = visit_->rival_orders();
+  if (!rival) return {};
+  Orders both = merged(orders(), *rival);
+  ++both.number;
+  if (both.removals.size() > Orders::most_removals) return too_many_removals();
+  const auto given = give(both, "");
+  return given ? Result<void>() : given.error();
 }
 
 Result<OrderReceipt> Owner::Session::command(const Owner& owner, RunCommand command,

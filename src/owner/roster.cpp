@@ -45,6 +45,7 @@ class MachineSearch {
     FoundMachine& found = found_.at(machine.id);
     found.order = roster->order;
     found.has_rollback = roster->has_rollback;
+    found.grants = roster->grants;
     add(roster->linked);
   }
 
@@ -69,7 +70,9 @@ RosterDesk::RosterDesk(Network& network, std::function<bool()> has_rollback)
 }
 
 Task<Bytes> RosterDesk::answer(Contact /*from*/, Bytes /*question*/) {
-  const Roster roster{network_.authority()->orders().number, has_rollback_(), network_.roster()};
+  const Authority& authority = *network_.authority();
+  const Roster roster{authority.orders().number, has_rollback_(), network_.roster(),
+                      authority.noted_grants()};
   co_return encode(roster);
 }
 

@@ -35,6 +35,7 @@ struct FoundMachine {
   std::optional<std::uint64_t> order{};  // its latest; nothing if it was not reached
   bool is_meeting_point = false;         // reliable only in a network's first search
   bool has_rollback = false;
+  std::vector<Bytes> grants{};  // Roster::grants, not verified
 };
 
 using FoundMachines = std::map<PeerId, FoundMachine>;

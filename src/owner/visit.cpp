@@ -7,11 +7,14 @@
 
 #include "loop/task_group.hpp"
 #include "owner/personal_invite.hpp"
+#include "transfer/catch_up.hpp"
 
 namespace moshpit {
 namespace {
 
 constexpr Duration visit_ends_within = std::chrono::seconds(1);
+// A dial that fails, one through a helper, and the answer.
+constexpr Duration asking_for_plan_takes = std::chrono::seconds(8);
 constexpr Duration between_searches = std::chrono::seconds(1);
 
 Task<> stop_after(Task<> task, RealLoop& loop) {
@@ -68,6 +71,20 @@ Task<> Visit::rest() { co_await loop_.loop().sleep_for(between_searches); }
 Task<> Visit::note_machines(FoundMachines& found) {
   auto machines = co_await moshpit::find_machines(*network_, meeting_points_);
   found = std::move(machines);
+}
+
+Task<> Visit::note_plan(Contact machine, std::optional<RunPlan>& plan) {
+  const Time deadline = loop_.loop().now() + asking_for_plan_takes;
+  const auto answer = co_await fetch_plan(*network_, machine, deadline);
+  if (answer) plan = answer->plan;
+}
+
+std::optional<RunPlan> Visit::plan_of(const FoundMachines& machines) {
+  std::optional<RunPlan> plan;
+  for (const auto& [peer, found] : machines) {
+    if (!plan && found.order && !found.entry.is_helper) run(note_plan(found.entry.contact, plan));
+  }
+  return plan;
 }
 
 void Visit::exchange_orders() { run(link_to_meeting_points(*network_, meeting_points_)); }

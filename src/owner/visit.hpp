@@ -10,6 +10,7 @@
 #include "loop/real_loop.hpp"
 #include "moshpit/invite.hpp"
 #include "moshpit/result.hpp"
+#include "moshpit/run_plan.hpp"
 #include "net/identity.hpp"
 #include "net/tcp_transport.hpp"
 #include "net/tunnels.hpp"
@@ -28,9 +29,13 @@ class Visit {
 
   const Orders& orders() const { return network_->authority()->orders(); }
 
+  const std::optional<Orders>& rival_orders() const { return network_->authority()->rival(); }
+
   // With the meeting points.
   void exchange_orders();
   FoundMachines find_machines();
+  // That of the first of these that trains.
+  std::optional<RunPlan> plan_of(const FoundMachines& machines);
   // Sends them to the linked peers. False unless they are newer than orders().
   bool spread(ByteView signed_orders);
   // Serves the rollback's checkpoint until a trainer has it. False if none has asked for `timeout`.
@@ -40,6 +45,7 @@ class Visit {
   Visit() = default;
   void run(Task<> task);
   Task<> note_machines(FoundMachines& found);
+  Task<> note_plan(Contact machine, std::optional<RunPlan>& plan);
   Task<> leave();
   Task<> rest();
 

@@ -11,9 +11,9 @@
 #include "base/spill_file.hpp"
 #include "moshpit/typed_path.hpp"
 #include "net/own_host.hpp"
+#include "owner/personal_invite.hpp"
 #include "peer/option_checks.hpp"
 #include "peer/partition_reports.hpp"
-#include "owner/personal_invite.hpp"
 #include "peer/step_polling.hpp"
 
 namespace moshpit {

@@ -21,10 +21,10 @@
 #include "moshpit/peer.hpp"
 #include "net/identity.hpp"
 #include "net/tcp_transport.hpp"
-#include "peer/bell.hpp"
-#include "peer/notice_board.hpp"
 #include "owner/order_keeper.hpp"
 #include "owner/owner_board.hpp"
+#include "peer/bell.hpp"
+#include "peer/notice_board.hpp"
 #include "peer/participant.hpp"
 #include "peer/rendezvous.hpp"
 #include "peer/step_handle.hpp"
@@ -86,6 +86,7 @@ class Peer::Door {
 
   // Whoever waits for a step or a task is told; later ones do not begin. From any thread.
   void leave();
+  void announce_completion();
   bool has_left() const { return is_a_copy() || has_left_; }
 
   StepHandle average(StepRequest request);

@@ -1,8 +1,10 @@
 // The part of Peer::Door that opens a peer with a pre-made invite, and waits for its run.
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <utility>
 
+#include "moshpit/typed_path.hpp"
 #include "net/listen_address.hpp"
 #include "peer/door.hpp"
 #include "peer/listening.hpp"
@@ -55,11 +57,22 @@ void Peer::Door::begin_rendezvous(const Invite& invite, const Arrival& arrival,
   }
   const bool lacks_rollback = arrival.plan && owner_.status().rollback > arrival.rollback;
   chosen.may_start = !lacks_rollback;
+  // A caller that has not loaded the last one would fetch it for ever.
+  const auto folder = typed_path(options.orders_folder);
+  const std::string fetched = OrderStore(invite.run, folder ? *folder : "").place_for_fetched();
+  if (std::error_code unknown; !std::filesystem::exists(fetched, unknown)) {
+    chosen.fetched_file = fetched;
+  }
   call([&](Participant& participant) {
     if (has_left_) return;
     rendezvous_.emplace(participant, std::move(chosen));
     if (lacks_rollback) tasks_->spawn(fetch_rollback());
   });
+}
+
+void Peer::Door::announce_completion() {
+  if (!premade_) return;
+  run(false, [this](Participant&, Time) { return rendezvous_->announce_completion(); });
 }
 
 std::optional<Error> Peer::Door::reason_not_to_wait(const PeerOptions& options) const {

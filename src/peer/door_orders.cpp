@@ -34,7 +34,7 @@ void Peer::Door::post_orders() {
   if (!dismissal && has_fetched_rollback_) dismissal = rolled_back_error();
   const bool leaves = dismissal.has_value();
   owner_.post({command == RunCommand::pause, command == RunCommand::stop, authority.rollback(),
-               std::move(dismissal), keeper_->problem()});
+               std::move(dismissal), keeper_->problem(), is_guest(authority.grant())});
   if (leaves) leave_soon();
 }
 

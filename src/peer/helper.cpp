@@ -13,10 +13,10 @@
 #include "net/identity.hpp"
 #include "net/own_host.hpp"
 #include "net/tcp_transport.hpp"
-#include "peer/listening.hpp"
-#include "peer/option_checks.hpp"
 #include "owner/order_keeper.hpp"
 #include "owner/personal_invite.hpp"
+#include "peer/listening.hpp"
+#include "peer/option_checks.hpp"
 
 namespace moshpit {
 
@@ -53,6 +53,10 @@ struct Helper::Parts {
     if (!is_known && reach_of(address.host) != Reach::machine) transport->advertise(address);
   }
 
+  void offer(const KeptFile& kept) {
+    peer->shelf().put(kept.checkpoint, std::ifstream(kept.file, std::ios::binary));
+  }
+
   using MeetingPorts = std::vector<MeetingPort>;
 
   RealLoop loop;
@@ -65,8 +69,8 @@ struct Helper::Parts {
   std::thread thread;
 };
 
-Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite,
-                                              const PeerOptions& options) try {
+Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite, const PeerOptions& options,
+                                              const std::optional<KeptFile>& kept) try {
   if (invite.watch_only) return check_full_access(invite).error();
   if (const auto usable = Identity::check_system(); !usable) return usable.error();
   auto parts = std::make_unique<Parts>(options.bandwidth);
@@ -85,6 +89,7 @@ Result<std::unique_ptr<Helper>> Helper::start(const Invite& invite,
   if (options.advertise.empty()) chosen.is_reached_at = std::bind_front(&Parts::advertise, &*parts);
   parts->peer.emplace(parts->loop.loop(), *parts->transport, parts->identity, std::move(chosen));
   if (invite.personal) parts->keeper.emplace(parts->peer->network(), std::move(store));
+  if (kept) parts->offer(*kept);
   parts->thread = std::thread([&loop = parts->loop] { loop.run(); });
   return std::unique_ptr<Helper>(new Helper(std::move(parts)));
 } catch (const std::system_error& refusal) {
@@ -106,6 +111,13 @@ Helper::~Helper() {
 }
 
 const PeerId& Helper::id() const { return parts_->identity.id(); }
+
+void Helper::offer_checkpoint(const KeptFile& kept) {
+  std::packaged_task<void()> task([&] { parts_->offer(kept); });
+  auto done = task.get_future();
+  parts_->loop.post([&task] { task(); });
+  done.get();
+}
 
 HelperStatus Helper::status() {
   std::packaged_task<HelperStatus()> task([this] { return parts_->peer->status(); });

@@ -43,7 +43,8 @@ Task<Bytes> HelperPeer::Desk::answer_watcher(PeerId from, Bytes question) {
 
 HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& credentials,
                        Options options)
-    : options_(std::move(options)),
+    : loop_(loop),
+      options_(std::move(options)),
       network_(loop, transport, credentials,
                {.run = options_.run,
                 .secret = options_.secret,
@@ -67,6 +68,7 @@ HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& cred
 
 HelperStatus HelperPeer::status() const {
   HelperStatus status{.bytes_relayed = forwarder_.bytes_forwarded()};
+  status.has_run = meeting_point_.has_run(loop_.now());
   if (network_.authority()) status.dismissal = network_.authority()->dismissal(true);
   for (const Address& address : network_.self().addresses) {
     status.addresses.push_back(address.text());
@@ -92,7 +94,9 @@ Task<Bytes> HelperPeer::check_in(Contact from, Bytes question) {
   const auto said = decode_check_in(question);
   if (!said || said->meeting_point >= is_self_.size()) co_return Bytes();
   recognise(said->meeting_point);
-  co_return encode(meeting_point_.check_in(from, *said, network_.loop().now()));
+  CheckInAnswer answer = meeting_point_.check_in(from, *said, network_.loop().now());
+  if (answer.members.empty()) answer.kept = shelf_.kept();
+  co_return encode(answer);
 }
 
 Task<Bytes> HelperPeer::check_in_watcher(Contact from, Bytes question) {

@@ -18,6 +18,7 @@
 #include "net/forwarder.hpp"
 #include "net/network.hpp"
 #include "net/port_witness.hpp"
+#include "peer/checkpoint_shelf.hpp"
 #include "peer/meeting_point.hpp"
 
 namespace moshpit {
@@ -29,6 +30,7 @@ struct HelperStatus {
   std::uint64_t bytes_relayed = 0;
   std::string problem{};             // why it is of no use, and the fix; empty if nothing is known
   std::optional<Error> dismissal{};  // by the run's owner
+  bool has_run = false;              // members check in with it
 };
 
 class HelperPeer {
@@ -47,6 +49,7 @@ class HelperPeer {
 
   HelperStatus status() const;
   Network& network() { return network_; }
+  CheckpointShelf& shelf() { return shelf_; }
 
  private:
   // Answers the questions of one protocol with a function.
@@ -77,6 +80,7 @@ class HelperPeer {
   Task<> enter_through(Contact peer);
   void recognise(std::size_t entrance);
 
+  Loop& loop_;
   Options options_;
   Network network_;
   DialBack dial_back_;
@@ -84,6 +88,7 @@ class HelperPeer {
   Forwarder forwarder_;
   PortWitness witness_{network_};
   BandwidthProbe probe_{network_};
+  CheckpointShelf shelf_{network_};
   MeetingPoint meeting_point_;
   std::vector<bool> is_self_;          // for each entrance
   std::vector<std::string> failures_;  // of the latest dial of each entrance

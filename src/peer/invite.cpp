@@ -9,8 +9,8 @@
 #include "moshpit/meeting.hpp"
 #include "net/authority.hpp"
 #include "net/handshake.hpp"
-#include "peer/pasted_invite.hpp"
 #include "owner/personal_invite.hpp"
+#include "peer/pasted_invite.hpp"
 #include "peer/premade_invite.hpp"
 
 namespace moshpit {

@@ -17,18 +17,35 @@ CheckInAnswer MeetingPoint::check_in(const Contact& from, const CheckIn& said, T
   }
   const auto known = visitors_.find(from.id);
   const Time since = known == visitors_.end() ? now : known->second.since;
+  if (said.role == VisitorRole::member) {
+    const auto members = std::ranges::count_if(
+        visitors_, [](const auto& entry) { return entry.second.said.role == VisitorRole::member; });
+    memory_.saw_member(said, static_cast<std::size_t>(members), known == visitors_.end());
+  }
   visitors_.insert_or_assign(from.id, Visitor{from, said, since, now});
 
   CheckInAnswer answer{.members = members_for(from, said)};
   if (said.role != VisitorRole::candidate) return answer;
-  const auto supports = [&said](const auto& entry) {
-    const CheckIn& other = entry.second.said;
-    return other.role == VisitorRole::candidate && other.plan_digest == said.plan_digest;
-  };
-  answer.supporters = static_cast<std::uint32_t>(std::ranges::count_if(visitors_, supports));
-  answer.may_start = !permitted_ && is_chosen(from.id, now);
+  answer.supporters = static_cast<std::uint32_t>(supporters_of(said));
+  if (answer.members.empty()) answer.bar = bar_to(said);
+  answer.may_start = !permitted_ && bar_to(said) == StartBar::none && is_chosen(from.id, now);
   if (answer.may_start) permitted_ = from.id;
   return answer;
+}
+
+bool MeetingPoint::has_run(Time now) const {
+  return std::ranges::any_of(visitors_, [now](const auto& entry) {
+    const Visitor& one = entry.second;
+    return one.said.role == VisitorRole::member && !one.said.has_completed &&
+           now - one.last <= forgotten_after;
+  });
+}
+
+std::size_t MeetingPoint::supporters_of(const CheckIn& said) const {
+  return static_cast<std::size_t>(std::ranges::count_if(visitors_, [&said](const auto& entry) {
+    const CheckIn& other = entry.second.said;
+    return other.role == VisitorRole::candidate && other.plan_digest == said.plan_digest;
+  }));
 }
 
 // Reachable members come first, and of those the ones that were seen last. A member hears only of
@@ -66,7 +83,7 @@ bool MeetingPoint::is_chosen(const PeerId& candidate, Time now) const {
   for (const auto& [id, visitor] : visitors_) {
     if (visitor.said.role == VisitorRole::member) return false;
     if (visitor.said.role != VisitorRole::candidate) continue;
-    if (rank(visitor) > own_rank) return false;
+    if (rank(visitor) > own_rank && bar_to(visitor.said) == StartBar::none) return false;
     has_gathered = has_gathered || now - visitor.since >= gathering_takes;
   }
   return has_gathered;

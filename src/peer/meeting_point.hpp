@@ -3,7 +3,7 @@
 //
 // While any member checks in, there is a run, and visitors are sent to it. Otherwise the best
 // candidate may start one. At most one candidate has that permission at a time. It gives it back
-// with its next check-in, in which it is either a member or still a candidate.
+// with its next check-in, in which it is either a member or still a candidate. RunMemory bars some.
 #pragma once
 
 #include <chrono>
@@ -13,6 +13,7 @@
 
 #include "base/address.hpp"
 #include "moshpit/time.hpp"
+#include "peer/run_memory.hpp"
 #include "wire/meeting_messages.hpp"
 
 namespace moshpit {
@@ -31,6 +32,8 @@ class MeetingPoint {
     return check_in({from, {}}, {.role = VisitorRole::joiner}, now);
   }
 
+  bool has_run(Time now) const;
+
  private:
   struct Visitor {
     Contact contact;
@@ -40,10 +43,13 @@ class MeetingPoint {
   };
 
   std::vector<Contact> members_for(const Contact& from, const CheckIn& said) const;
+  std::size_t supporters_of(const CheckIn& said) const;
+  StartBar bar_to(const CheckIn& said) const { return memory_.bar_to(said, supporters_of(said)); }
   bool is_chosen(const PeerId& candidate, Time now) const;
 
   std::map<PeerId, Visitor> visitors_;
   std::optional<PeerId> permitted_;
+  RunMemory memory_;
 };
 
 }  // namespace moshpit

@@ -33,6 +33,26 @@ TEST_F(MeetingPointTest, TheGatheringBeginsWithTheFirstCandidate) {
   EXPECT_TRUE(at(1h + 5s, 1, candidate()).may_start);
 }
 
+TEST_F(MeetingPointTest, NobodyStartsARunAgainThatIsComplete) {
+  at(0s, 1, {.role = VisitorRole::member, .errand = 7, .has_completed = true});
+  const CheckIn same{.role = VisitorRole::candidate, .checkpoint_step = 9, .errand = 7};
+  const CheckIn longer{.role = VisitorRole::candidate, .plan_digest = 8, .errand = 8};
+  EXPECT_EQ(at(1h, 2, same).bar, StartBar::completed);
+  at(1h, 3, longer);
+  EXPECT_FALSE(at(1h + 5s, 2, same).may_start);
+  EXPECT_TRUE(at(1h + 5s, 3, longer).may_start);
+}
+
+TEST_F(MeetingPointTest, GuestsWithAnotherPlanMustOutnumberTheLastRun) {
+  for (const int number : {1, 2}) at(0s, number, {.role = VisitorRole::member, .errand = 7});
+  CheckIn odd{.role = VisitorRole::candidate, .plan_digest = 8, .errand = 8, .is_unvouched = true};
+  for (const int number : {3, 4}) EXPECT_EQ(at(1h, number, odd).bar, StartBar::other_plan);
+  EXPECT_FALSE(at(1h + 5s, 4, odd).may_start);
+  EXPECT_TRUE(at(1h + 5s, 5, odd).may_start);
+  odd.is_unvouched = false;
+  EXPECT_EQ(at(2h, 6, odd).bar, StartBar::none);
+}
+
 TEST_F(MeetingPointTest, TheNewestCheckpointWins) {
   at(0s, 3, candidate(10));
   at(4s, 1, candidate(11));

@@ -6,8 +6,8 @@
 #include "base/typed_address.hpp"
 #include "base/typed_text.hpp"
 #include "net/listen_address.hpp"
-#include "peer/listening.hpp"
 #include "owner/personal_invite.hpp"
+#include "peer/listening.hpp"
 
 namespace moshpit {
 namespace {

@@ -215,6 +215,8 @@ void Peer::publish_data_digest(std::uint64_t digest) {
   door_->tell([=](Participant& participant) { participant.note_data(digest); });
 }
 
+void Peer::publish_completion() { door_->announce_completion(); }
+
 void Peer::publish_checkpoint(std::uint64_t step) {
   door_->tell([=](Participant& participant) { participant.note_checkpoint(step); });
 }

@@ -17,15 +17,6 @@ using PlanTerms = std::map<std::string, std::string>;
 
 constexpr const char* length_term = "the length";
 
-// Auto mode's averaging steps are nothing that a user has chosen.
-std::string length_in_words(const RunPlan& plan) {
-  if (plan.samples > 0) return fmt::format("{} samples", plan.samples);
-  if (plan.steps == 0) return "unlimited";
-  if (plan.mode == TrainingMode::automatic) return fmt::format("{} steps", last_position(plan));
-  return fmt::format("{} averaging steps (up to {} optimizer steps)", plan.steps,
-                     optimizer_steps_until(plan, plan.steps - 1));
-}
-
 PlanTerms fields_of(const RunPlan& plan) {
   constexpr std::array merge_rules{"auto", "add", "replace"};
   const auto text = [](const auto& value) { return fmt::format("{}", value); };
@@ -77,6 +68,21 @@ void add_differences(PlanTerms run, PlanTerms own, std::vector<std::string>& dif
 }
 
 }  // namespace
+
+// Auto mode's averaging steps are nothing that a user has chosen.
+std::string length_in_words(const RunPlan& plan) {
+  if (plan.samples > 0) return fmt::format("{} samples", plan.samples);
+  if (plan.steps == 0) return "unlimited";
+  if (plan.mode == TrainingMode::automatic) return fmt::format("{} steps", last_position(plan));
+  return fmt::format("{} averaging steps (up to {} optimizer steps)", plan.steps,
+                     optimizer_steps_until(plan, plan.steps - 1));
+}
+
+std::uint64_t model_digest(const RunPlan& plan) {
+  const std::string text = fmt::format("{} {} {} {} {}", name_of(plan.mode), plan.elements,
+                                       plan.attachments, plan.frozen, plan.model);
+  return read_little_endian<std::uint64_t>(sha256(as_bytes(text)));
+}
 
 std::string plan_difference(const RunPlan& run, const RunPlan& own,
                             const std::vector<std::string>& adopted) {

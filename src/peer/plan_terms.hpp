@@ -22,6 +22,12 @@ std::optional<Error> objection_to(const RunPlan& run, const Arrival& arrival);
 // Equal for plans that agree and have models of one size.
 std::uint64_t plan_digest(const RunPlan& plan, const std::vector<std::string>& adopted);
 
+// Equal for plans whose checkpoints fit each other.
+std::uint64_t model_digest(const RunPlan& plan);
+
+// Such as "500 steps".
+std::string length_in_words(const RunPlan& plan);
+
 // Such as "period from 8 to 16".
 std::vector<std::string> plan_changes(const RunPlan& before, const RunPlan& after);
 

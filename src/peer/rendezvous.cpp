@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "owner/signed_plan.hpp"
+#include "peer/file_transfer.hpp"
 #include "peer/plan_terms.hpp"
 
 namespace moshpit {
@@ -40,6 +42,7 @@ Rendezvous::Rendezvous(Participant& participant, Options options)
     own_.checkpoint_step = arrival.checkpoint_step;
     own_.plan_digest = plan_digest(*arrival.plan, arrival.adopted_settings);
   }
+  if (arrival.plan) own_.errand = plan_digest(*arrival.plan, arrival.adopted_settings) + rollback();
   network_.serve(Protocol::meeting, *this);
   for (std::size_t point = 0; point < hosts_.size(); ++point) tasks_.spawn(keep_visiting(point));
   tasks_.spawn(seek());
@@ -56,6 +59,9 @@ Rendezvous::Status Rendezvous::status() const {
     status.waiting_for +=
         " The run was rolled back, so only a machine with that checkpoint or a later one can start "
         "it. If there is none, the owner must repeat 'moshpit rollback'.";
+  }
+  if (!has_found_run() && keeper()) {
+    status.waiting_for = "Fetching the run's checkpoint from a helper." + fetch_failure_;
   }
   return status;
 }
@@ -84,10 +90,82 @@ Task<> Rendezvous::seek() {
     co_await news_.wait();  // no deadline: every check-in ends, and brings news
     if (status_.outcome) break;
     const Seeker::Next next = seeker_.next(network_.loop().now());
-    if (next == Seeker::Next::start && own_.role == VisitorRole::candidate) start();
-    if (next == Seeker::Next::join) co_await join();
+    const auto point = keeper();
+    if (auto reason = reason_to_give_up()) {
+      finish(*std::move(reason));
+    } else if (next == Seeker::Next::join) {
+      co_await join();
+    } else if (point && !is_fetching_) {
+      is_fetching_ = true;
+      tasks_.spawn(fetch_kept(*hosts_[*point], seeker_.offer_at(*point)));
+    } else if (!point && !is_fetching_ && next == Seeker::Next::start &&
+               own_.role == VisitorRole::candidate) {
+      start();
+    }
     news_.reset();
   }
+}
+
+std::optional<Error> Rendezvous::reason_to_give_up() const {
+  const Authority* const authority = network_.authority();
+  const std::optional<RunPlan>& plan = options_.arrival.plan;
+  if (authority != nullptr && plan) {
+    auto objection = objection_to(*plan, authority->orders().plan, authority->grant());
+    if (objection) return objection;
+  }
+  if (!seeker_.is_barred(StartBar::completed)) return std::nullopt;
+  return Error(ErrorCode::refused,
+               "The run of this invite is already complete, and this machine does not have its "
+               "final checkpoint. To train it again, make a new invite or restart the helper.",
+               ErrorCause::run_complete);
+}
+
+// The meeting point whose checkpoint this peer needs before it may start the run.
+std::optional<std::size_t> Rendezvous::keeper() const {
+  const Arrival& arrival = options_.arrival;
+  if (!arrival.plan || !arrival.saved_step || options_.fetched_file.empty()) return std::nullopt;
+  return seeker_.keeper_of(model_digest(*arrival.plan), rollback(), *arrival.saved_step);
+}
+
+// The helper gives it to one machine at a time. The others find that one's run meanwhile.
+Task<> Rendezvous::fetch_kept(Contact helper, FileOffer offer) {
+  const std::string file = options_.fetched_file;
+  const auto fetched = co_await fetch_file(network_, helper, Protocol::shelf, offer, file);
+  fetch_failure_ = fetched ? "" : " " + fetched.error().message();
+  is_fetching_ = false;
+  if (!fetched || !*fetched || has_found_run()) co_return;
+  finish(Error(ErrorCode::cancelled,
+               "No machine is training, so the run goes on from a helper's checkpoint.",
+               ErrorCause::checkpoint_fetched));
+}
+
+std::uint64_t Rendezvous::rollback() const {
+  return network_.authority() != nullptr ? network_.authority()->rollback() : 0;
+}
+
+Task<bool> Rendezvous::announce_completion() {
+  if (own_.role != VisitorRole::member || own_.has_completed) co_return false;
+  own_.has_completed = true;
+  TaskGroup visits(network_.loop());
+  for (std::size_t point = 0; point < hosts_.size(); ++point) {
+    if (hosts_[point] && network_.connected(hosts_[point]->id)) visits.spawn(visit_once(point));
+  }
+  co_await visits.join();  // no deadline: each check-in has one
+  co_return true;
+}
+
+Task<> Rendezvous::visit_once(std::size_t point) {
+  [[maybe_unused]] const auto answer = co_await visit(point);
+}
+
+CheckIn Rendezvous::check_in_for(std::size_t point) const {
+  CheckIn said = own_;
+  said.meeting_point = static_cast<std::uint32_t>(point);
+  said.supporters = seeker_.supporters();
+  const Authority* const authority = network_.authority();
+  said.is_unvouched =
+      authority != nullptr && is_guest(authority->grant()) && authority->orders().plan.order == 0;
+  return said;
 }
 
 // The peer that starts the run must not name addresses at which nobody reaches it. A meeting point
@@ -183,9 +261,7 @@ Task<Result<Contact>> Rendezvous::reach(std::size_t point) {
 Task<Result<CheckInAnswer>> Rendezvous::visit(std::size_t point) {
   const auto host = co_await reach(point);
   if (!host) co_return host.error();
-  CheckIn said = own_;
-  said.meeting_point = static_cast<std::uint32_t>(point);
-  said.supporters = seeker_.supporters();
+  const CheckIn said = check_in_for(point);
   seeker_.asks(point, network_.loop().now());
   const Time deadline = network_.loop().now() + check_in_takes;
   Bytes question = encode(said);

@@ -29,7 +29,8 @@ class Rendezvous final : public Service {
     bool observer = false;  // it never starts the run, and does not keep it alive
     // Called when this peer turns out to be the meeting point at this address.
     std::function<void(const Address&)> is_reached_at{};
-    bool may_start = true;  // false: it lacks the checkpoint that the run was rolled back to
+    bool may_start = true;       // false: it lacks the checkpoint that the run was rolled back to
+    std::string fetched_file{};  // where a helper's checkpoint goes; empty: it takes none
   };
 
   struct Status {
@@ -52,6 +53,9 @@ class Rendezvous final : public Service {
   // The same, once there is an outcome or the deadline has come.
   Task<Status> await_status(Time deadline);
 
+  // Tells the meeting points that the run has ended, so that nobody trains it again.
+  Task<bool> announce_completion();
+
   Task<Bytes> answer(Contact from, Bytes question) override;
   Task<Bytes> answer_watcher(PeerId from, Bytes question) override;
   void hear(const PeerId& /*from*/, Bytes /*message*/) override {}
@@ -62,6 +66,12 @@ class Rendezvous final : public Service {
   Task<> test_reachability();
   Task<> join();
   void start();
+  std::optional<Error> reason_to_give_up() const;
+  std::optional<std::size_t> keeper() const;
+  Task<> fetch_kept(Contact helper, FileOffer offer);
+  CheckIn check_in_for(std::size_t point) const;
+  std::uint64_t rollback() const;
+  Task<> visit_once(std::size_t point);
   void finish(Result<void> outcome);
   Application application() const;
 
@@ -82,6 +92,8 @@ class Rendezvous final : public Service {
   Seeker seeker_;
   std::vector<std::optional<Contact>> hosts_;  // who was last found at each meeting point
   std::string join_failure_;
+  std::string fetch_failure_;
+  bool is_fetching_ = false;
   Status status_;
   Event news_;
   Event finished_;

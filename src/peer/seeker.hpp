@@ -26,6 +26,9 @@ class Seeker {
   // The rest of the time for which the meeting point keeps it is for the check-in as a member.
   static constexpr Duration permission_lasts = MeetingPoint::forgotten_after / 2;
 
+  // A helper that has named a checkpoint may be restarting, and the run would begin without it.
+  static constexpr Duration keeper_awaited = std::chrono::minutes(1);
+
   explicit Seeker(std::size_t meeting_points) : points_(meeting_points) {}
 
   // A check-in is sent, which gives back that meeting point's permission.
@@ -36,6 +39,12 @@ class Seeker {
   Next next(Time now) const;
   std::vector<Contact> members() const;
   std::uint32_t supporters() const;
+  bool is_barred(StartBar bar) const;
+  // The meeting point that keeps the newest such checkpoint beyond that step, if any does.
+  std::optional<std::size_t> keeper_of(std::uint64_t model, std::uint64_t rollback,
+                                       std::uint64_t beyond) const;
+  // Requires: keeper_of() has named it.
+  const FileOffer& offer_at(std::size_t point) const { return points_[point].kept->file; }
   bool is_down(std::size_t point) const { return points_.at(point).failure.has_value(); }
   bool are_all_down() const;
   // What the peer waits for, as a message. Empty until that is known.
@@ -46,6 +55,8 @@ class Seeker {
     Time asked{};
     std::optional<CheckInAnswer> answer;
     std::optional<std::string> failure;
+    std::optional<KeptCheckpoint> kept;  // as of the latest answer
+    Time answered{};
   };
 
   std::vector<Point> points_;

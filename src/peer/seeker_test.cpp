@@ -13,6 +13,17 @@ void permit(Seeker& seeker, std::size_t point) {
   seeker.answered(point, {.may_start = true});
 }
 
+TEST(SeekerOfCheckpoints, AwaitsAHelperThatKeepsANewerOneForAMinute) {
+  Seeker seeker(2);
+  seeker.answered(1, {.kept = KeptCheckpoint{{.number = 9}, 7}});
+  EXPECT_FALSE(seeker.keeper_of(7, 0, 9) || seeker.keeper_of(8, 0, 0) || seeker.keeper_of(7, 1, 0));
+  for (const int seconds : {50, 70}) {
+    seeker.asks(1, Time() + std::chrono::seconds(seconds));
+    seeker.failed(1, "down");
+    EXPECT_EQ(seeker.keeper_of(7, 0, 8).has_value(), seconds < 60);
+  }
+}
+
 TEST(Seeker, StartsOnlyWhenEveryMeetingPointPermitsItOrIsDown) {
   Seeker seeker(3);
   permit(seeker, 0);

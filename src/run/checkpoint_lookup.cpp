@@ -20,19 +20,20 @@ bool is_a_folder(const std::string& folder) {
   return is_url(folder) || std::filesystem::exists(folder, unknown);
 }
 
-// The peer's loop writes orders, and must not wait for a bucket.
-std::string orders_folder_for(const std::string& folder) { return is_url(folder) ? "" : folder; }
-
 Result<LoadedCheckpoint> newest_if_any(const std::string& folder, Loading loading) {
   if (is_a_folder(folder)) return load_newest_checkpoint(folder, loading);
   return Error(ErrorCode::io, "There is no checkpoint.", ErrorCause::no_checkpoint);
 }
 
 // The work that its machine had not shared yet is left out, so that all begin with equal weights.
-Result<LoadedCheckpoint> load_rollback(const std::string& file, std::uint64_t order,
+Result<LoadedCheckpoint> load_rollback(const std::string& file, const Rollback& rollback,
                                        Loading loading) {
   SystemFiles files;
-  auto checkpoint = read_checkpoint(files, file, loading);
+  const auto found = offer_of(file, rollback.order);
+  auto checkpoint = found ? read_checkpoint(files, file, loading) : found.error();
+  if (checkpoint && *found != offer_in(rollback)) {
+    checkpoint = Error(ErrorCode::bad_data, file + " is not the checkpoint that the owner signed.");
+  }
   if (!checkpoint) {
     return Error(checkpoint.error().code(),
                  checkpoint.error().message() + " Delete it, and this machine fetches it again.");
@@ -42,17 +43,17 @@ Result<LoadedCheckpoint> load_rollback(const std::string& file, std::uint64_t or
   std::erase_if(checkpoint->notes, [](const auto& note) {
     return note.first == rollback_note || note.first == period_samples_note;
   });
-  checkpoint->notes.emplace_back(rollback_note, std::to_string(order));
+  checkpoint->notes.emplace_back(rollback_note, std::to_string(rollback.order));
   return LoadedCheckpoint{*std::move(checkpoint), file, {}};
 }
 
 Result<LoadedCheckpoint> newest_since_rollback(const Invite& invite, const std::string& folder,
                                                Loading loading) {
-  const OrderStore store(invite.run, orders_folder_for(folder));
+  const OrderStore store(invite.run, folder);
   const auto membership = membership_from(invite, store, "");
   if (!membership) return newest_if_any(folder, loading);  // entering the run gives that error
-  const std::uint64_t rollback =
-      decode_signed_orders(membership->ownership->orders).value_or(Orders()).rollback.order;
+  const Orders orders = decode_signed_orders(membership->ownership->orders).value_or(Orders());
+  const std::uint64_t rollback = orders.rollback.order;
   if (rollback == 0) return newest_if_any(folder, loading);
   if (is_a_folder(folder)) {
     auto found = CheckpointFolder::at(folder);
@@ -63,9 +64,41 @@ Result<LoadedCheckpoint> newest_since_rollback(const Invite& invite, const std::
   auto own = newest_if_any(folder, loading);
   const auto file = store.find_rollback(rollback);
   if (own || !file) return own;
-  auto loaded = load_rollback(*file, rollback, loading);
+  auto loaded = load_rollback(*file, orders.rollback, loading);
   if (loaded) return loaded;
   return Error(loaded.error().code(), loaded.error().message(), ErrorCause::rollback_failed);
+}
+
+Result<LoadedCheckpoint> own_checkpoint_for(const std::optional<Invite>& invite,
+                                            const std::string& folder, Loading loading) {
+  if (!invite || !invite->personal || !Identity::check_system())
+    return newest_if_any(folder, loading);
+  auto loaded = newest_since_rollback(*invite, folder, loading);
+  if (!loaded || noted_amount(loaded->checkpoint, finished_note) == 0) return loaded;
+  // A machine whose run is complete would never meet the others, nor hear of a rollback.
+  const auto visit = Visit::open(*invite, folder);
+  if (!visit) return loaded;
+  const std::uint64_t known = (*visit)->orders().number;
+  (*visit)->exchange_orders();
+  if ((*visit)->orders().number == known) return loaded;
+  return newest_since_rollback(*invite, folder, loading);
+}
+
+// It is deleted, so that it cannot lead a later run astray.
+Result<LoadedCheckpoint> take_fetched(const Invite& invite, const std::string& folder,
+                                      Loading loading) {
+  SystemFiles files;
+  const std::string file = OrderStore(invite.run, folder).place_for_fetched();
+  auto checkpoint = read_checkpoint(files, file, loading);
+  if (checkpoint) {
+    [[maybe_unused]] const auto removed = files.remove(file);
+    return LoadedCheckpoint{*std::move(checkpoint), file, {}};
+  }
+  std::error_code unknown;
+  if (!std::filesystem::exists(file, unknown)) return checkpoint.error();
+  return Error(checkpoint.error().code(),
+               checkpoint.error().message() + " Delete it, and this machine fetches it again.",
+               ErrorCause::rollback_failed);
 }
 
 }  // namespace
@@ -77,17 +110,12 @@ Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& inv
 
 Result<LoadedCheckpoint> checkpoint_to_continue(const std::optional<Invite>& invite,
                                                 const std::string& folder, Loading loading) {
-  if (!invite || !invite->personal || !Identity::check_system())
-    return newest_if_any(folder, loading);
-  auto loaded = newest_since_rollback(*invite, folder, loading);
-  if (!loaded || noted_amount(loaded->checkpoint, finished_note) == 0) return loaded;
-  // A machine whose run is complete would never meet the others, nor hear of a rollback.
-  const auto visit = Visit::open(*invite, orders_folder_for(folder));
-  if (!visit) return loaded;
-  const std::uint64_t known = (*visit)->orders().number;
-  (*visit)->exchange_orders();
-  if ((*visit)->orders().number == known) return loaded;
-  return newest_since_rollback(*invite, folder, loading);
+  auto own = own_checkpoint_for(invite, folder, loading);
+  if (!invite || (!own && own.error().cause() == ErrorCause::rollback_failed)) return own;
+  auto fetched = take_fetched(*invite, folder, loading);
+  if (!fetched && fetched.error().cause() == ErrorCause::rollback_failed) return fetched;
+  if (!fetched || (own && own->checkpoint.step >= fetched->checkpoint.step)) return own;
+  return fetched;
 }
 
 }  // namespace moshpit

@@ -16,7 +16,8 @@ Result<Peer> meet_others(const Invite& invite, const Course& course, const Entry
                   .adopted_settings = entry.adopted_settings,
                   .checkpoint_step = course.step,
                   .overtakes = course.overtakes,
-                  .rollback = course.rollback};
+                  .rollback = course.rollback,
+                  .saved_step = course.saved_step};
   auto peer = meet(invite, arrival, entry.options, entry.while_waiting);
   const bool may_differ_in_mode = !peer && peer.error().code() == ErrorCode::incompatible;
   if (!may_differ_in_mode || !entry.other_default || course.step > 0) return peer;

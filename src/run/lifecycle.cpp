@@ -86,6 +86,7 @@ Result<Course> decide(const Circumstances& circumstances) {
   if (point.is_finished && !circumstances.live_step) course.action = Course::Action::finished;
   course.plan = *std::move(plan);
   course.step = point.step;
+  course.saved_step = checkpoint.step;
   if (course.invite) course.rollback = rollback_before(checkpoint, course.invite->run);
   course.overtakes = !has_another_invite(circumstances);
   explain_resume(circumstances, point, course);

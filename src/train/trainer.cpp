@@ -145,7 +145,7 @@ bool Trainer::obey_owner() {
     wait_while_paused(std::chrono::hours(1));
     owner = peer.owner_status();
   }
-  if (owner.dismissal || (owner.is_stopped && !end_run())) peer.leave();
+  if (owner.dismissal || (owner.is_stopped && !complete_run())) peer.leave();
   return !owner.dismissal && !owner.is_stopped && !owner.is_paused;
 }
 
@@ -162,6 +162,11 @@ std::optional<StepReport> Trainer::within_batch() { return work_->within_batch()
 std::optional<StepReport> Trainer::wait_for_step() { return work_->wait_for_step(); }
 std::vector<StepReport> Trainer::end_period() { return work_->end_period(); }
 Result<void> Trainer::end_run() {
+  if (!work_->peer().owner_status().is_guest || finished()) return complete_run();
+  work_->peer().leave();
+  return {};
+}
+Result<void> Trainer::complete_run() {
   if (work_->peer().plan().steps == 0) {
     return Error(ErrorCode::invalid_argument,
                  "An endless run has no closing steps: give the plan more steps than you need.");
@@ -177,6 +182,7 @@ bool Trainer::finished() const { return work_->peer().has_left() || work_->is_ov
 Result<StepReport> Trainer::finish() {
   if (finished()) work_->clock().stop();
   auto report = work_->finish();
+  if (report && work_->peer().plan().steps > 0) work_->peer().publish_completion();
   const auto dismissal = work_->peer().owner_status().dismissal;
   if (!report && dismissal) return *dismissal;
   return report;

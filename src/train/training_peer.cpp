@@ -8,6 +8,7 @@
 #include "peer/bell.hpp"
 #include "train/checkpoint_notes.hpp"
 #include "train/offered_copy.hpp"
+#include "train/state_download.hpp"
 #include "train/step_effect.hpp"
 
 namespace moshpit {
@@ -87,29 +88,13 @@ Result<RunState> TrainingPeer::download(Duration timeout) {
     training_.read_state([&](auto values) { next = std::ranges::copy(values, next).out; });
     std::ranges::copy(attached, next);
   };
-  Result<RunState> state =
-      download_once(timeout, Values::written(peer_.plan().elements + attached.size(), {}, write));
+  Result<RunState> state = download_while_it_comes(
+      peer_, timeout, Values::written(peer_.plan().elements + attached.size(), {}, write));
   const std::uint64_t last = peer_.plan().steps;
   while (state && last > 0 && peer_.newest_step() >= last && !training_.is_final(*state)) {
-    Result<RunState> newer = download_once(timeout, state->values);
+    Result<RunState> newer = download_while_it_comes(peer_, timeout, state->values);
     if (!newer || newer->step <= state->step) break;
     state = std::move(newer);
-  }
-  return state;
-}
-
-// For as long as anything comes. Where another state is taken, what is here of it may be less than
-// what was here of the one before.
-Result<RunState> TrainingPeer::download_once(Duration timeout, Values own) {
-  // What was asked for before is still on its way, and what is asked for anew comes behind it.
-  const Duration longer = 2 * std::min(timeout, Duration::max() / 2);
-  std::uint64_t received = 0;
-  Result<RunState> state = peer_.download_state(timeout, std::move(own));
-  while (!state) {
-    const auto progress = peer_.snapshot().download;
-    if (!progress || progress->bytes_received <= received) break;
-    received = progress->bytes_received;
-    state = peer_.download_state(longer);  // goes on with what it was told at first
   }
   return state;
 }

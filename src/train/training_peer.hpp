@@ -45,7 +45,6 @@ class TrainingPeer {
   void take_up(Duration timeout, std::optional<std::uint64_t> own_step);
   void resume(const Checkpoint& checkpoint, Duration timeout);
   Result<RunState> download(Duration timeout);
-  Result<RunState> download_once(Duration timeout, Values own);
   void adopt(RunState downloaded);
   bool catch_up(std::uint64_t own_step);
   void await_the_end();

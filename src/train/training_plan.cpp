@@ -84,16 +84,7 @@ std::uint32_t usual_overlap(const RunPlan& plan) {
 }
 
 std::uint64_t steps_for(const RunPlan& plan, std::uint64_t local_steps) {
-  const bool by_time = plan.period_time > Duration{0};  // nobody knows how many local steps that is
-  // A plan that divides by nothing is refused when the run starts, with a sentence.
-  const std::uint64_t period = std::max(plan.period, 1u);
-  const std::uint64_t changes_between_states = std::max(plan.state_every, 2u) - 1;
-  const std::uint64_t together = plan.mode == TrainingMode::collective || by_time
-                                     ? local_steps
-                                     : (local_steps + period - 1) / period;
-  if (is_streamed(plan)) return together * plan.fragments + 1;
-  if (plan.mode == TrainingMode::moshpit_sgd) return together + 1;
-  return together + together / changes_between_states + 1;
+  return averaging_steps_for(plan, local_steps);
 }
 
 RunPlan with_samples(RunPlan plan, std::uint64_t samples) {

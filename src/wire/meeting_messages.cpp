@@ -15,6 +15,9 @@ Bytes encode(const CheckIn& check_in) {
   message.set_checkpoint_step(check_in.checkpoint_step);
   message.set_plan_digest(check_in.plan_digest);
   message.set_supporters(check_in.supporters);
+  message.set_errand(check_in.errand);
+  message.set_is_unvouched(check_in.is_unvouched);
+  message.set_has_completed(check_in.has_completed);
   return serialise(message);
 }
 
@@ -23,6 +26,15 @@ Bytes encode(const CheckInAnswer& answer) {
   message.set_may_start(answer.may_start);
   message.set_supporters(answer.supporters);
   for (const Contact& member : answer.members) to_wire(member, *message.add_members());
+  message.set_bar(static_cast<std::uint32_t>(answer.bar));
+  if (answer.kept) {
+    wire::KeptCheckpoint& kept = *message.mutable_kept();
+    kept.set_step(answer.kept->file.number);
+    kept.set_size(answer.kept->file.size);
+    kept.set_digest(to_wire(answer.kept->file.digest));
+    kept.set_model(answer.kept->model);
+    kept.set_rollback(answer.kept->rollback);
+  }
   return serialise(message);
 }
 
@@ -35,8 +47,14 @@ std::optional<CheckIn> decode_check_in(ByteView bytes) {
       message.checkpoint_step() >= step_limit) {
     return std::nullopt;
   }
-  return CheckIn{static_cast<VisitorRole>(message.role()), message.meeting_point(),
-                 message.checkpoint_step(), message.plan_digest(), message.supporters()};
+  return CheckIn{static_cast<VisitorRole>(message.role()),
+                 message.meeting_point(),
+                 message.checkpoint_step(),
+                 message.plan_digest(),
+                 message.supporters(),
+                 message.errand(),
+                 message.is_unvouched(),
+                 message.has_completed()};
 }
 
 std::optional<CheckInAnswer> decode_check_in_answer(ByteView bytes) {
@@ -49,6 +67,13 @@ std::optional<CheckInAnswer> decode_check_in_answer(ByteView bytes) {
     if (!contact) return std::nullopt;
     answer.members.push_back(*std::move(contact));
   }
+  if (message.bar() > static_cast<std::uint32_t>(StartBar::other_plan)) return std::nullopt;
+  answer.bar = static_cast<StartBar>(message.bar());
+  if (!message.has_kept()) return answer;
+  const wire::KeptCheckpoint& kept = message.kept();
+  const auto digest = digest_from_wire(kept.digest());
+  if (!digest) return std::nullopt;
+  answer.kept = {{kept.step(), kept.size(), *digest}, kept.model(), kept.rollback()};
   return answer;
 }
 

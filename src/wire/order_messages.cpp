@@ -1,5 +1,6 @@
 #include "wire/order_messages.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/plain_text.hpp"
@@ -18,6 +19,25 @@ template <class Message>
 bool parse_signed(Message& message, ByteView bytes) {
   return bytes.size() > owner_signature_size &&
          parse(message, bytes.first(bytes.size() - owner_signature_size));
+}
+
+void put_plan(const SignedPlan& plan, wire::SignedPlan& message) {
+  message.set_order(plan.order);
+  message.set_elements(plan.elements);
+  message.set_terms(plan.terms);
+  message.set_terms_and_length(plan.terms_and_length);
+  message.set_steps(plan.steps);
+  message.set_samples(plan.samples);
+}
+
+std::optional<SignedPlan> signed_plan_from(const wire::SignedPlan& plan, std::uint64_t order) {
+  if (plan.order() == 0) return SignedPlan();
+  if (plan.order() > order || (plan.steps() > 0 && plan.samples() > 0) ||
+      plan.steps() > SignedPlan::most_steps || plan.samples() > SignedPlan::most_samples) {
+    return std::nullopt;
+  }
+  return SignedPlan{plan.order(), plan.elements(), plan.terms(), plan.terms_and_length(),
+                    plan.steps(), plan.samples()};
 }
 
 }  // namespace
@@ -51,6 +71,7 @@ Bytes encode(const Orders& orders) {
     one.set_name(removal.name);
     one.set_order(removal.order);
   }
+  if (orders.plan.order > 0) put_plan(orders.plan, *message.mutable_plan());
   if (orders.rollback.order > 0) {
     message.set_rollback(orders.rollback.order);
     message.set_rollback_size(orders.rollback.size);
@@ -66,7 +87,9 @@ std::optional<Orders> decode_signed_orders(ByteView bytes) {
       std::cmp_greater(message.removals_size(), Orders::most_removals)) {
     return std::nullopt;
   }
-  Orders orders{message.number(), static_cast<RunCommand>(message.state())};
+  const auto plan = signed_plan_from(message.plan(), message.number());
+  if (!plan) return std::nullopt;
+  Orders orders{message.number(), static_cast<RunCommand>(message.state()), {}, {}, *plan};
   for (const wire::Removal& removal : message.removals()) {
     if (!is_member_name(removal.name())) return std::nullopt;
     orders.removals.push_back({removal.name(), removal.order()});
@@ -90,12 +113,15 @@ Bytes encode(const Roster& roster) {
     one.set_machine(entry.machine);
     one.set_helper(entry.is_helper);
   }
+  for (const Bytes& grant : roster.grants) message.add_grants(std::string(as_text(grant)));
   return serialise(message);
 }
 
 std::optional<Roster> decode_roster(ByteView bytes) {
   wire::Roster message;
-  if (!parse(message, bytes) || std::cmp_greater(message.linked_size(), Roster::most_linked)) {
+  if (!parse(message, bytes) ||
+      std::cmp_greater(std::max(message.linked_size(), message.grants_size()),
+                       Roster::most_linked)) {
     return std::nullopt;
   }
   Roster roster{message.order(), message.has_rollback()};
@@ -105,12 +131,13 @@ std::optional<Roster> decode_roster(ByteView bytes) {
     roster.linked.push_back({*std::move(contact), one.member(),
                              plain_text(one.machine(), peer_name_limit), one.helper()});
   }
+  for (const std::string& grant : message.grants()) roster.grants.push_back(to_bytes(grant));
   return roster;
 }
 
 Bytes encode(const BlockQuestion& question) {
   wire::BlockQuestion message;
-  message.set_rollback(question.rollback);
+  message.set_number(question.number);
   message.set_offset(question.offset);
   return serialise(message);
 }
@@ -118,7 +145,7 @@ Bytes encode(const BlockQuestion& question) {
 std::optional<BlockQuestion> decode_block_question(ByteView bytes) {
   wire::BlockQuestion message;
   if (!parse(message, bytes)) return std::nullopt;
-  return BlockQuestion{message.rollback(), message.offset()};
+  return BlockQuestion{message.number(), message.offset()};
 }
 
 }  // namespace moshpit

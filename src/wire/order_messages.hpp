@@ -30,6 +30,9 @@ struct Grant {
   std::uint64_t after_order = 0;  // the latest one when it was made
 };
 
+// All but the owner's own invite.
+inline bool is_guest(const Grant& grant) { return grant.name != "owner"; }
+
 // The numbers are stored in orders.
 enum class RunCommand : std::uint8_t { train = 0, pause = 1, stop = 2 };
 
@@ -45,6 +48,33 @@ struct Rollback {
   Digest digest{};
 };
 
+// A checkpoint file that a peer can give.
+struct FileOffer {
+  std::uint64_t number = 0;  // which BlockQuestion names
+  std::uint64_t size = 0;
+  Digest digest{};
+
+  bool operator==(const FileOffer&) const = default;
+};
+
+inline FileOffer offer_in(const Rollback& rollback) {
+  return {rollback.order, rollback.size, rollback.digest};
+}
+
+// What the run is, in digests (owner/signed_plan.hpp): a whole plan would not fit into a hello.
+struct SignedPlan {
+  static constexpr std::uint64_t most_steps = std::uint64_t{1} << 31;
+  static constexpr std::uint64_t most_samples = std::uint64_t{1} << 53;
+
+  std::uint64_t order = 0;     // 0: there is none
+  std::uint64_t elements = 0;  // 0: only the length is signed
+  std::uint64_t terms = 0;
+  std::uint64_t terms_and_length = 0;
+  // One of them, if the owner has set a length that replaces that of the scripts.
+  std::uint64_t steps = 0;
+  std::uint64_t samples = 0;
+};
+
 // Each order repeats all that still holds of the earlier ones, so a peer needs only the latest.
 struct Orders {
   // With the longest names, they still fit into the first frame of a link.
@@ -54,6 +84,7 @@ struct Orders {
   RunCommand command = RunCommand::train;
   std::vector<Removal> removals{};
   Rollback rollback{};
+  SignedPlan plan{};
 };
 
 struct RosterEntry {
@@ -70,11 +101,12 @@ struct Roster {
   std::uint64_t order = 0;
   bool has_rollback = false;          // the checkpoint file of the latest one
   std::vector<RosterEntry> linked{};  // trainers and helpers
+  std::vector<Bytes> grants{};        // signed; as many, of all whom this machine has met
 };
 
-// The answer is the next bytes of the rollback's checkpoint file, or empty.
+// The answer is the next bytes of an offered file, or empty.
 struct BlockQuestion {
-  std::uint64_t rollback = 0;
+  std::uint64_t number = 0;
   std::uint64_t offset = 0;
 };
 

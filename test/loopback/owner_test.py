@@ -76,6 +76,9 @@ class OwnedRun(ProgramTest):
         file = self.folder / "exported.safetensors"
         result = run("export", checkpoint, file)
         self.assertEqual(result.returncode, 0, result.stderr)
+        return self.weights_in_export(file)
+
+    def weights_in_export(self, file):
         data = file.read_bytes()
         file.unlink()
         return data[8 + int.from_bytes(data[:8], "little"):]
@@ -191,6 +194,117 @@ class OwnedRun(ProgramTest):
         moved = checkpoints(self.folder / "owner" / f"before-rollback-{order}")
         self.assertLessEqual(old, {one.name for one in moved})
         self.start("owner", command=(*words, "--min-peers", "2")).next("checkpoint")
+
+    def start_helper(self, name="relay", *options):
+        if name not in self.invites:
+            self.invites[name] = self.owner("invite", "add", name, "--helper")["invite"]
+        helper = self.start(name, "--listen", self.point, *options, command=("helper",))
+        helper.next("helper")
+        return helper
+
+    def guest(self, name, **changes):
+        words = [*COMMAND, "--data", self.folder, "--checkpoints", self.folder / name]
+        for option, value in changes.items():
+            words[words.index(f"--{option}") + 1] = value
+        return self.start(name, command=words)
+
+    def test_the_plan_and_the_length_are_the_owners(self):
+        self.start_helper()
+        self.refused(self.command("plan"), "no plan to sign")
+        alice = self.guest("alice")
+        alice.next("checkpoint")
+        self.refused(self.command("plan", "--steps", "50"), "moshpit stop")
+        self.refused(self.command("plan", "--samples", "50"), "in steps")
+        self.assertTrue(self.owner("plan")["delivered"])
+        (stored,) = self.folder.glob("*.orders")
+        self.assertTrue(stored.read_bytes().startswith(b"moshpit orders 2\n"))
+        alice.leave()
+        for change, part in (({"hidden": "8"}, "values"), ({"steps": "9"}, "length")):
+            message = self.guest("guest", **change).next("error")["message"]
+            self.assertRegex(message, f"owner has signed another plan.*{part}")
+
+        self.owner("plan", "--steps", "5")
+        self.guest("alice").next("over")
+        self.owner("plan", "--steps", "999999999")
+        self.assertGreater(self.guest("alice", steps="5").next("member")["step"], 0)
+
+    def test_a_rollback_must_fit_the_run_and_be_the_signed_file(self):
+        self.start_helper()
+        trial = self.guest("trial", hidden="8")
+        wrong = trial.next("checkpoint")["file"]
+        trial.leave()
+        machines = self.start_together("alice", "bob")
+        self.refused(self.command("rollback", wrong), "another model")
+        wait_until(lambda: len(checkpoints(self.folder / "alice")) > 2, "three checkpoints")
+        for machine in machines:
+            machine.leave()
+        *_, other, good = checkpoints(self.folder / "alice")
+        self.owner("rollback", good)
+        (copy,) = self.folder.glob("home-laptop/moshpit/*.rollback-*.checkpoint")
+        shutil.copy(other, copy)
+        shutil.copytree(self.folder / "home-laptop", self.folder / "home-bob", dirs_exist_ok=True)
+        self.assertIn("not the checkpoint that the owner signed",
+                      self.start("bob").next("error")["message"])
+
+    def test_an_old_copy_of_the_keys_folder_catches_up_and_undoes_no_removal(self):
+        backup, own = self.folder / "backup", self.key
+        backup.mkdir()
+        for file in self.folder.glob("owner.key*"):
+            shutil.copy(file, backup)
+
+        def from_backup(*words):
+            result = run(*words, "--owner", backup / "owner.key", "--json", **self.home_of("spare"))
+            self.assertEqual(result.returncode, 0, result.stderr)
+            return events(result.stdout)[-1]
+
+        for command in ("pause", "continue") * 2:  # which reach nobody
+            from_backup(command)
+        self.start_helper()
+        carol = self.start("carol")
+        carol.next("member")
+        carol.leave()
+        for name in ("alice", "bob"):
+            self.invites[name] = self.owner("invite", "add", name)["invite"]
+            self.owner("remove", name)
+        own.unlink()
+        self.invites["alice"] = from_backup("invite", "add", "alice")["invite"]
+        self.assertTrue(from_backup("remove", "carol")["delivered"])
+        self.start("alice").next("member")
+        for name in ("bob", "carol"):
+            self.assertIn("removed", self.start(name).next("error")["message"])
+
+    def test_a_helper_keeps_the_model_and_knows_when_the_run_is_over(self):
+        relay = self.owner("invite", "add", "relay", "--helper")["invite"]
+        kept, file = self.folder / "kept", self.folder / "live.safetensors"
+        for words in (("helper", "--checkpoints", kept), ("export", file)):
+            self.refused(run(*words, MOSHPIT_INVITE=relay), "only relays")
+        self.invites["cloud"] = self.owner("invite", "add", "cloud")["invite"]
+        helper = self.start_helper("cloud", "--checkpoints", kept, "--checkpoint-seconds", "1")
+        names = ("alice", "bob", "carol")
+        machines = self.start_together(*names)
+        self.assertEqual(run("export", self.invites["bob"], file).returncode, 0)
+        helper.next("checkpoint")
+        for name, machine in zip((*names, "cloud"), (*machines, helper)):
+            machine.process.kill()
+            machine.process.wait()
+            shutil.rmtree(self.folder / name, ignore_errors=True)
+        last = checkpoints(kept)[-1]
+        self.assertEqual(len(self.weights_in(last)), len(self.weights_in_export(file)))
+
+        self.start_helper("cloud", "--checkpoints", kept)
+        self.owner("pause")
+        machines = [self.start(name) for name in names]
+        entered = [machine.next("member") for machine in machines]
+        self.assertEqual([one["step"] for one in entered if one["started"]], [step_of(last)])
+        for machine in machines:
+            machine.next("paused")
+        self.assertEqual(run("export", file, MOSHPIT_INVITE=self.invites["bob"]).returncode, 0)
+        self.assertEqual(self.weights_in_export(file), self.weights_in(last))
+        self.owner("stop")
+        for machine in machines:
+            machine.ends()
+        self.owner("continue")
+        self.assertIn("already complete", self.start("late").next("error")["message"])
 
     def test_an_invite_expires(self):
         self.start("owner").next("member")

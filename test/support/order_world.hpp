@@ -5,6 +5,8 @@
 // O2: a machine that knows of a removal has no link to that member.
 // O3: trainers whose models follow different rollbacks have no link.
 // O4: once the network is calm, every member's machine has the latest order.
+// O5: no machine forgets a removal, whatever an old copy of the owner's key signs.
+// O6: no guest enters the run with another plan than the signed one that it knows.
 #pragma once
 
 #include <fmt/format.h>
@@ -16,6 +18,7 @@
 
 #include "loop/mailbox.hpp"
 #include "net/authority.hpp"
+#include "owner/signed_plan.hpp"
 #include "peer/participant.hpp"
 #include "peer/rendezvous.hpp"
 #include "sim/credentials.hpp"
@@ -41,6 +44,8 @@ class SimulatedOwner {
     return signed_by(key_, orders);
   }
 
+  Bytes sign(const Orders& any) const { return signed_by(key_, any); }
+
   Orders orders;
 
  private:
@@ -52,9 +57,9 @@ class SimulatedOwner {
 class OrderedPeer {
  public:
   OrderedPeer(sim::Host& host, const std::vector<Address>& points, Membership membership,
-              Bytes& disk)
+              Bytes& disk, const RunPlan& plan = small_plan())
       : participant_(host.loop(), host.transport(), host.credentials(), std::move(membership)),
-        rendezvous_(participant_, {points, {.plan = small_plan()}}),
+        rendezvous_(participant_, {points, {.plan = plan}}),
         given_(host.loop()),
         tasks_(host.loop()) {
     network().on_orders([this, &disk] { disk = authority().signed_orders(); });
@@ -68,18 +73,25 @@ class OrderedPeer {
   // As from the owner's command.
   void give(Bytes orders) { given_.put(std::move(orders)); }
 
- private:
-  static RunPlan small_plan() {
+  static RunPlan small_plan() { return small_plan(16); }
+  static RunPlan small_plan(std::uint32_t period) {
     RunPlan plan;
     plan.model = "small";
     plan.elements = 10;
+    plan.period = period;
     return plan;
   }
 
+  bool has_defied_plan() const { return has_defied_plan_; }
+
+ private:
   Task<> take_part() {
     const Time never = network().loop().now() + std::chrono::hours(1);
     const auto status = co_await rendezvous_.await_status(never);
     if (!status.outcome || !*status.outcome) co_return;
+    has_defied_plan_ =
+        objection_to(participant_.plan(), authority().orders().plan, authority().grant())
+            .has_value();
     participant_.publish(1, 0.5);
     co_await participant_.follow_progress();
   }
@@ -92,6 +104,7 @@ class OrderedPeer {
     }
   }
 
+  bool has_defied_plan_ = false;
   Participant participant_;
   Rendezvous rendezvous_;
   Mailbox<Bytes> given_;
@@ -102,7 +115,7 @@ class OrderedPeer {
 class OrderWorld {
  public:
   OrderWorld(std::uint64_t seed, std::size_t size, sim::NetworkModel model = {})
-      : disks(size), world(seed, model), peers_(size), highest_(size) {
+      : disks(size), world(seed, model), peers_(size), highest_(size), removals_(size) {
     for (std::size_t i = 0; i < size; ++i) world.add_host();
     for (std::size_t i = 0; i < size; ++i) restart(i);
   }
@@ -114,7 +127,7 @@ class OrderWorld {
   }
 
   // With a new identity. A removed member has wiped its disk.
-  void restart(std::size_t machine) {
+  void restart(std::size_t machine, const RunPlan& plan = OrderedPeer::small_plan()) {
     sim::Host& host = world.host(machine);
     if (peers_[machine] != nullptr) {
       world.random().chance(0.5) ? host.crash() : host.vanish();
@@ -123,7 +136,8 @@ class OrderWorld {
     if (is_removed(machine)) disks[machine].clear();
     const std::vector points{world.host(0).address(), world.host(1).address()};
     peers_[machine] = &host.start<OrderedPeer>(
-        host, points, owner.membership_for({member_of(machine)}, disks[machine]), disks[machine]);
+        host, points, owner.membership_for({member_of(machine)}, disks[machine]), disks[machine],
+        plan);
     machines_[host.id()] = machine;
   }
 
@@ -171,6 +185,15 @@ class OrderWorld {
       note(fmt::format("O1: machine {} has forgotten order {}", machine, highest_[machine]));
     }
     highest_[machine] = own.orders().number;
+    for (const Removal& removal : removals_[machine]) {
+      if (!moshpit::is_removed({removal.name}, own.orders())) {
+        note(fmt::format("O5: machine {} has let {} back in", machine, removal.name));
+      }
+    }
+    removals_[machine] = own.orders().removals;
+    if (peer(machine).has_defied_plan()) {
+      note(fmt::format("O6: machine {} trains with another plan than was signed", machine));
+    }
     for (const Contact& linked : peer(machine).network().connected_peers()) {
       const std::size_t other = machines_.at(linked.id);
       if (moshpit::is_removed({member_of(other)}, own.orders())) {
@@ -186,6 +209,7 @@ class OrderWorld {
   std::vector<OrderedPeer*> peers_;
   std::map<PeerId, std::size_t> machines_;
   std::vector<std::uint64_t> highest_;
+  std::vector<std::vector<Removal>> removals_;
   std::string violation_;
 };
 

@@ -38,7 +38,7 @@ BANNED_IN_PRODUCT = [
      "one loop thread owns the protocol's state"),
     (r"\bstd::(mutex|\w+_mutex|condition_variable\w*|atomic\w*)\b", LIBRARY_AND_EXAMPLES,
      r"src/(loop|net|peer|train)/.*|src/auto/background_work\.cpp|sim/crew\.\wpp|"
-     r"src/base/parallel\.cpp",
+     r"src/base/parallel\.cpp|src/owner/owner_board\.hpp",
      "no shared state below the door in peer/"),
     (r"\b(std::)?(shared_ptr|make_shared|weak_ptr|enable_shared_from_this)\b",
      r"src/(base|loop|wire|codec|net|directory|match|reduce)/|sim/|" + EXPERIMENTS,

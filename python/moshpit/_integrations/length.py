@@ -105,7 +105,8 @@ def start(model: Any, optimizer: Any, options: dict[str, Any],
         started._schedule.advance_to(started.steps_done)
     if shares is None and (has_length or is_collective):
         shares = False
-    return started, Epochs(started, alone, shares, not (has_length or is_collective))
+    has_own_length = not (has_length or is_collective or started._length.is_owners)
+    return started, Epochs(started, alone, shares, has_own_length)
 
 
 def _length_of(alone: Alone, options: dict[str, Any], is_shared: bool) -> dict[str, float]:

@@ -159,7 +159,7 @@ class LightningRun:
             for logger in trainer.loggers:
                 logger.log_metrics(logged_metrics(optimizer), step=trainer.global_step - 1)
         if self._reaches_own_end(trainer):
-            optimizer.end_run()
+            optimizer._end_run()
             self._progress.reach_step(trainer.max_steps)
 
     def _reaches_own_end(self, trainer: Any) -> bool:

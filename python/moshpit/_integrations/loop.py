@@ -51,7 +51,7 @@ class Loop:
             yield epoch, self.epoch(optimizer.steps if is_last else (epoch + 1) * steps)
             if optimizer.finished and optimizer.progress < 1:
                 return
-        optimizer.end_run()  # a lone machine may have skipped steps
+        optimizer._end_run()  # a lone machine may have skipped steps
 
     def epoch(self, last_step: float) -> Iterator[Any]:
         """A lone machine's epoch is one pass. Any epoch has a batch, even after the run's end."""

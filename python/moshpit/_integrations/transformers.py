@@ -177,7 +177,7 @@ class TransformersRun(TrainerCallback):
                     **_: Any) -> None:
         assert self.optimizer is not None
         if self._epochs.is_as_without_run and state.global_step >= self._epochs.alone.steps:
-            self.optimizer.end_run()
+            self.optimizer._end_run()
         state.max_steps = state.global_step + self._steps_left()
         self._epochs.step_ended()
         micro_batches = self.optimizer._pace.micro_batches

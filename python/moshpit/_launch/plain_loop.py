@@ -136,7 +136,7 @@ class PlainLoop:
     def _step_ended(self) -> None:
         run = self._run
         if self._epoch == self._epochs - 1 and self._calls >= run.steps:
-            run.end_run()  # the script may count its steps, and leave the loop now
+            run._end_run()  # the script may count its steps, and leave the loop now
         for one in self._accelerators:
             if one.gradient_accumulation_steps != run._pace.micro_batches:
                 one.gradient_accumulation_steps, one.step = run._pace.micro_batches, 0
@@ -153,7 +153,7 @@ class PlainLoop:
                         f", {accumulation} for each step" if accumulation > 1 else "")
         rates = [group.get("lr") and float(group["lr"]) for group in inner.param_groups]
         run = Optimizer(model, inner, samples=samples, batch_size=samples / steps / ranks,
-                        keep_batch=keeps_batch)
+                        keep_batch=keeps_batch, _keeps_length=True)  # the loop counts its epochs
         run._loop.rates.leave_to_script(rates)
         run._schedule.checks_calls, run._has_warned_of_end = False, True
         return run
@@ -184,7 +184,7 @@ class PlainLoop:
         """A lone machine may have made fewer steps than planned, as with a GradScaler."""
         self._validation.close()
         if self._epoch + self._is_between_epochs >= self._epochs:
-            self._run.end_run()
+            self._run._end_run()
 
 
 def _without_subclass(loader: Any) -> Any:

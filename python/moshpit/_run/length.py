@@ -17,6 +17,7 @@ class Length(NamedTuple):
     batch: float = 1  # of a step of the run, with all ranks
     pace: float = 1  # steps of this machine alone that one of the run stands for
     given_samples: int = 0  # 0 if the script has given steps
+    is_owners: bool = False  # and not the script's own
 
     @property
     def planned_steps(self) -> int:
@@ -25,6 +26,15 @@ class Length(NamedTuple):
 
     def steps_in(self, samples: float) -> int:
         return int(samples / self.batch + _ROUNDING)
+
+    def as_ordered(self, steps: int, samples: int) -> "Length":
+        """With the length that the owner has set. The script's schedule is stretched to it."""
+        own, ordered = (self.samples, samples) if self.samples else (self.steps, steps)
+        if ordered in (0, own):
+            return self
+        alone = max(1, math.ceil(ordered / self.batch - _ROUNDING)) if self.samples else ordered
+        return Length(alone, self.samples and ordered, self.batch, self.pace * self.steps / alone,
+                      round(self.given_samples * ordered / own), is_owners=True)
 
     def applied_to(self, plan: RunPlan) -> RunPlan:
         if self.samples:

@@ -40,6 +40,7 @@ from moshpit._step.stepped_model import SteppedModel
 from moshpit.shared_folder import SharedFolder
 
 _RECORD_DELAY = 3.0  # seconds until the DHT shows that a peer has joined, or has begun to train
+_NEARLY = 0.9  # of the run; a script that has skipped steps, as for a GradScaler, gets further
 _SEEDS = 2**30  # with the rank added, still a seed that NumPy takes
 
 
@@ -50,11 +51,15 @@ def _shares_of(uses: list[dict[str, float]], prefix: str) -> dict[str, float]:
 
 
 @contextlib.contextmanager
-def _until_rollback() -> Iterator[None]:
+def _until_reentry() -> Iterator[None]:
     try:
         yield
     except Error as error:
-        if error.cause != "rolled_back":
+        if error.cause == "rolled_back":
+            logger.warning("The owner has rolled the run back. Entering it again.")
+        elif error.cause == "checkpoint_fetched":
+            logger.info("%s", error)
+        else:
             raise
 
 
@@ -92,20 +97,19 @@ class Membership:
         """Starts, joins or resumes the run, whichever is due."""
         self.is_starting, self._timeout = True, timeout
         try:
-            while not self._start_unless_rolled_back():
+            while not self._try_to_start():
                 self._drop_run()
         finally:
             self.is_starting = False
 
-    def _start_unless_rolled_back(self) -> bool:
-        with _until_rollback():
+    def _try_to_start(self) -> bool:
+        with _until_reentry():
             self._start(self._timeout)
             return True
         return False
 
     def _drop_run(self) -> None:
         """A checkpoint that is being written must be there before the old ones are moved away."""
-        logger.warning("The owner has rolled the run back. Entering it again.")
         if self._saver:
             self._saver.wait()
         if self._monitor:
@@ -121,7 +125,7 @@ class Membership:
     def finish_or_follow_owner(self) -> None:
         """Raises Error if the owner has removed this member. After a rollback it enters again."""
         while True:
-            with _until_rollback():
+            with _until_reentry():
                 _raise_dismissal(self.peer)
                 return self._finish_if_due()
             self._drop_run()
@@ -209,10 +213,17 @@ class Membership:
             self._monitor.extras_are_wanted = False
             _offer_extras(self.peer, self._relay.loop_state())
 
+    def may_end(self, is_early: bool, progress: float) -> bool:
+        """Any rank. A loop may also run out early, or before a length that the owner has set."""
+        if self._settings.is_guest and (is_early or self._length.is_owners or progress < _NEARLY):
+            logger.warning("Only the owner ends this run, so this machine leaves it.")
+            return False
+        return True
+
     def end_run(self) -> None:
         if not self.trainer.finished():
             self._last_step = self.steps_done()
-            self.trainer.end_run()
+            self.trainer._complete_run()
 
     def _finish_if_due(self) -> None:
         """Makes the run's last averaging steps, after which all peers hold the same model."""
@@ -222,7 +233,7 @@ class Membership:
             return
         self._monitor.is_finishing, self._monitor.waits_since = True, time.monotonic()
         if self._length.samples and not self.trainer.finished():
-            self.trainer.end_run()
+            self.trainer._complete_run()
         while not self.trainer.finished():
             self._note(self.trainer.end_period())
         self._monitor.look_up_members()

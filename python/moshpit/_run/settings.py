@@ -6,12 +6,14 @@ from typing import Any, Optional, Union
 from moshpit import Error
 from moshpit._base import log
 from moshpit._base.environment import ADDRESS, INVITE, URL, on_off_or_auto
+from moshpit._folder.files import place_of
 from moshpit._moshpit import (
     PeerOptions,
     RunPlan,
     _find_invite,
     _for_slow_links,
     _invite_in,
+    _owners_terms,
     plan_for,
 )
 from moshpit._run.length import Length, length_in_words
@@ -34,7 +36,7 @@ class RunSettings:
         self.page = None if page == "" else page
         self.gpu_cache = _gpu_cache_from(keywords.pop("gpu_cache", "auto"))
         self.keeps_older = bool(keywords.pop("keep_older", False))
-        self.length = length
+        keeps_length = keywords.pop("_keeps_length", False)
         self.invite, self.folder = _invite_or_folder(run)
         self.checkpoints = os.fspath(checkpoints) if checkpoints else None
         if self.folder and self.checkpoints:
@@ -52,6 +54,15 @@ class RunSettings:
         self._given = RunPlan(**self._fields)
         self.model_name = self._given.model
         self.leaves_mode_open = self._fields.keys() <= _FIELDS_OF_ANY_MODE
+        steps, samples, self.is_guest = self._owners_terms()
+        self.length = length if keeps_length else length.as_ordered(steps, samples)
+        if self.length.is_owners:
+            log.logger.warning("The owner has set %s in place of this script's %s. Schedulers are "
+                               "stretched to it.", self.length.argument(), length.argument())
+
+    def _owners_terms(self) -> tuple[int, int, bool]:
+        folder = str(place_of(self.checkpoints)) if self.checkpoints else ""
+        return _owners_terms(self.invite, folder) if self.invite else (0, 0, False)
 
     def new_plan(self, model: Any, mode_of_run: Optional[str] = None) -> RunPlan:
         """A run in moshpit-sgd mode stays in it: that is the default of release 0.2.0."""
