@@ -14,7 +14,6 @@ import tempfile
 import time
 import timeit
 from functools import partial
-from pathlib import Path
 
 import torch
 from compare.command import at_least, exit_after
@@ -46,6 +45,7 @@ def _parse() -> argparse.Namespace:
         help="save checkpoints in $TMPDIR, and then kill and replace a peer. The figures include "
              "all that")
     add("--resume", action="store_true", help="the same, but kill and restart all peers")
+    add("--bucket", metavar="URL", help="with one of these two: an empty folder in a bucket")
     add("--timeout", type=at_least(1, float), default=600.0,
         help=f"seconds without a step after which the run fails; {default}")
     add("--json", action="store_true", help="print JSON instead of a table")
@@ -65,7 +65,7 @@ def _run(options: argparse.Namespace) -> bool:
     importlib.import_module("torch._dynamo")  # or else it counts for each peer's start and memory
     copy = _seconds_to_copy(setting.parameters)
     with tempfile.TemporaryDirectory(prefix="size-") as folder:
-        supervisor = Supervisor(setting, Path(folder), options.timeout)
+        supervisor = Supervisor(setting, options.bucket or folder, options.timeout)
         outcomes = supervisor.run()
     periods = [one["period"] for one in supervisor.reported]
     limits = sorted({"{codec}, limited by {limited_by}".format(**one)

@@ -8,12 +8,12 @@ import signal
 import time
 import urllib.request
 from multiprocessing.connection import wait
-from pathlib import Path
 from typing import Any, Optional
 
 from compare import linux
 from compare.processes import Channel
 from compare.setting import Failure
+from moshpit._folder.files import place_of
 
 from size.figures import Outcome, is_measured
 from size.peer import Peer, Setting
@@ -55,7 +55,7 @@ def _run_peer(setting: Setting, index: int, run: Optional[str], channel: Channel
 
 
 class Supervisor:
-    def __init__(self, setting: Setting, folder: Path, timeout: float) -> None:
+    def __init__(self, setting: Setting, folder: str, timeout: float) -> None:
         self.reported: list[dict[str, Any]] = []  # the field "auto" of the run's status, over time
         self._setting, self._folder, self._timeout = setting, folder, timeout
         self._peers: dict[str, _Process] = {}
@@ -76,7 +76,7 @@ class Supervisor:
         return {name: peer.told["outcome"] for name, peer in self._peers.items()}
 
     def _start(self) -> None:
-        run = str(self._folder) if self._setting.saves else None
+        run = self._folder if self._setting.saves else None
         self._first = self._peers["peer 0"] = _Process(self._setting, 0, run)
         while not run:
             self._listen()
@@ -86,11 +86,18 @@ class Supervisor:
 
     def _await_checkpoint(self) -> None:
         told = self._first.told
-        while "outcome" not in told and (told["progress"] < _EARLIEST_KILL or
-                                         not any(self._folder.glob("*.checkpoint"))):
+        while "outcome" not in told and (told["progress"] < _EARLIEST_KILL or not self._is_saved()):
             self._listen()
         if not is_measured(told["progress"]):
             raise Failure("The first checkpoint came too late to replace a peer. Raise --steps.")
+
+    def _is_saved(self) -> bool:
+        """In another process, because one that has used a bucket cannot fork peers that do."""
+        look = _FORK.Process(target=lambda: os._exit(
+            all(file.suffix != ".checkpoint" for file in place_of(self._folder).iterdir())))
+        look.start()
+        look.join()
+        return look.exitcode == 0
 
     def _restart_all(self) -> None:
         self._await_checkpoint()
@@ -101,7 +108,7 @@ class Supervisor:
     def _replace_last(self) -> None:
         self._await_checkpoint()
         self._peers.popitem()[1].kill()
-        self._peers["replacement"] = _Process(self._setting, self._setting.peers, str(self._folder))
+        self._peers["replacement"] = _Process(self._setting, self._setting.peers, self._folder)
 
     def _running(self) -> list[_Process]:
         return [peer for peer in self._peers.values() if "outcome" not in peer.told]

@@ -7,7 +7,7 @@ import contextlib
 import os
 import tempfile
 from collections.abc import Iterator
-from typing import IO, Any, NamedTuple, Optional, Union
+from typing import IO, Any, NamedTuple, Optional
 
 from moshpit._folder.bucket_client import Client, client_for, split_url
 
@@ -98,19 +98,25 @@ class BucketPath:
 
     def rename(self, target: "BucketPath") -> None:
         """It is no error if another machine has just made the same move."""
-        draft = _drafts.get(str(self))
-        try:
-            if draft:
-                target._upload(draft.finished(), draft.size)
-            else:  # a copy on the server would take at most 5 GB
-                download = self.download()
-                target._upload(download.pieces(), download.size)
-        except OSError:
-            if draft or self.exists() or not target.exists():
-                raise
+        if draft := _drafts.get(str(self)):
+            target._upload(draft.finished(), draft.size)
+        else:
+            self._copy_to(target)
         self.unlink()
 
-    def _upload(self, content: Union[IO[bytes], Iterator[memoryview]], size: int) -> None:
+    def _copy_to(self, target: "BucketPath") -> None:
+        """Through this machine, because a copy on the server takes at most 5 GB."""
+        with contextlib.closing(Draft()) as copy:
+            try:
+                for piece in self.download().pieces():
+                    copy.write(piece)
+            except FileNotFoundError:
+                if target.exists():
+                    return
+                raise
+            target._upload(copy.finished(), copy.size)
+
+    def _upload(self, content: IO[bytes], size: int) -> None:
         with self.client("Uploading") as client:
             client.patient.put(self.key, content, chunk_size=max(_PART, size // _MOST_PARTS),
                                max_concurrency=_PARTS_AT_ONCE)

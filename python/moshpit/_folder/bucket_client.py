@@ -74,13 +74,15 @@ class Client:
 
 
 def client_for(bucket: str) -> Client:
-    """A forked process must not use its parent's connections."""
-    return _client_for(bucket, os.getpid())
+    if _first_process() != os.getpid():  # obstore would wait for threads that a fork lacks
+        raise Error("invalid_argument", f"This process cannot use {bucket}, because it was forked "
+                                        "from one that had used a bucket. Start it with "
+                                        "multiprocessing's 'spawn' method instead.")
+    return _client_for(bucket)
 
 
-@functools.cache
-def _client_for(bucket: str, _process: int) -> Client:
-    return Client(bucket)
+_first_process = functools.cache(os.getpid)
+_client_for = functools.cache(Client)
 
 
 def _cause_in(message: str) -> str:

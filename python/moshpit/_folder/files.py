@@ -26,8 +26,8 @@ Place = Union[Path, BucketPath]
 # These emulate rename and exclusive creation on one machine, so trying them out proves nothing.
 _BUCKET_MOUNTS = ("gcsfuse", "s3fs", "mountpoint-s3", "goofys", "geesefs", "rclone", "blobfuse",
                   "blobfuse2")
-_USE_A_FILE_SYSTEM = ("Pass a bucket's URL, such as s3://BUCKET/FOLDER, or use a network file "
-                      "system such as NFS, EFS, Filestore or Lustre, or an invite.")
+_USE_A_FILE_SYSTEM = ("Use a network file system such as NFS, EFS, Filestore or Lustre, a bucket's "
+                      "URL (s3://BUCKET/FOLDER), or an invite.")
 _MOUNTS = Path("/proc/self/mounts")
 
 
