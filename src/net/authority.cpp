@@ -146,6 +146,7 @@ void Authority::note_grant(const std::string& name, ByteView signed_grant) {
 
 std::vector<Bytes> Authority::noted_grants() const {
   std::vector<Bytes> grants;
+  grants.reserve(noted_.size());
   for (const auto& [name, grant] : noted_) grants.push_back(grant);
   return grants;
 }
