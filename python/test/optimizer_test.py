@@ -321,7 +321,7 @@ class Mistakes(OptimizerRuns):
         for part, options in [("`steps`", {"steps": 0}), ("whole number", {"steps": 2.5}),
                               ("`batch_size`", {"batch_size": "32"}),
                               ("`max_grad_norm`", {"max_grad_norm": -1}),
-                              ("neither an invite", {"run": "s3://bucket/run"}),
+                              ("neither an invite", {"run": "tcp://host:4000"}),
                               ("neither an invite", {"run": "localhost:4000"}),
                               ("invite", {"run": "moshpit1:cut"}),
                               ("cannot start a run", {"outbound_only": True}),
