@@ -165,6 +165,7 @@ StepRequest AutoTraining::begin(const Run& run) {
   return turns_.begin({.step = step,
                        .others_began = run.newest_step >= next,
                        .samples = edit_.weight_for(edit, samples),
+                       .other_samples = timetable_.beyond_weight(),
                        .tempo = tempo,
                        .since_last = since,
                        .saves_work = edit == EditRole::none ? timetable_.saves_work() : abstains,

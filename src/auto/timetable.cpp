@@ -171,8 +171,11 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
   local_steps_given_ = std::max(local_steps_given_, local_steps_ - change.steps_ahead());
   const double steady = steady_samples_.add(fragment, samples);
-  return std::max(drifts() ? steady : samples,
-                  least_share_of_samples * latest_batch_ * static_cast<double>(turn.steps));
+  const double weight =
+      std::max(drifts() ? steady : samples,
+               least_share_of_samples * latest_batch_ * static_cast<double>(turn.steps));
+  beyond_weight_ = drifts() ? samples - weight : 0;
+  return weight;
 }
 
 // A peer that has missed a turn leaves the choice to its group, which takes the coarsest codec.

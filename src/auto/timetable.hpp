@@ -58,6 +58,8 @@ class Timetable {
   std::optional<Time> due_at(const RunSeen& run, std::uint64_t latest_step, bool is_held) const;
   // Returns the weight of the fragment's waiting work.
   double turn_begins(std::uint32_t fragment, Time now);
+  // The samples of the latest turn, less its weight. Steady weights do not add up to the samples.
+  double beyond_weight() const { return beyond_weight_; }
   // What this peer tells the group. Call it before turn_begins().
   Tempo tempo(std::uint32_t fragment, Time now) const;
   // Whether that turn is to leave the work waiting, for the last average.
@@ -114,6 +116,7 @@ class Timetable {
   Position position_{plan_};
   RecentValues periods_{15};
   SteadySamples steady_samples_{plan_.fragments};
+  double beyond_weight_ = 0;
   std::vector<Turn> turns_;
   std::optional<Tempo> agreed_;  // in the latest step
   std::uint32_t latest_fragment_;

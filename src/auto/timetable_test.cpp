@@ -76,6 +76,7 @@ TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
       timetable.turn_ended(outcome, 0s);
     }
     EXPECT_DOUBLE_EQ(weight, drifts ? 10 : 12);
+    EXPECT_DOUBLE_EQ(weight + timetable.beyond_weight(), 12);
     EXPECT_EQ(timetable.saves_work(), !drifts);
     for (const double samples : {0, 10, 0, 10, 100, 10, 2}) {  // pauses, an outage, an early end
       timetable.step_was_made(samples, {});

@@ -35,7 +35,7 @@ class Turns {
     std::uint64_t step = 0;
     bool others_began = false;     // they began it before this peer
     double samples = 0;            // the weight of its work
-    double other_samples = 0;      // count as trained, but add no weight
+    double other_samples = 0;      // count as trained, but add no weight; may be negative
     std::optional<Tempo> tempo{};  // the run's last steps have none
     Duration since_last{0};        // the fragment's previous turn
     bool saves_work = false;       // it contributes a change of zero

@@ -166,8 +166,9 @@ void Admission::round_ended(const RoundReport& report) {
 }
 
 double Admission::own_samples_in(const RoundReport& report) const {
-  const double samples = (submission_.own_samples + submission_.provenance.missed_samples) *
-                         verdict_.members[self_].factor;
+  const double samples =
+      std::max(0.0, submission_.own_samples + submission_.provenance.missed_samples) *
+      verdict_.members[self_].factor;
   if (report.chunks.empty()) return samples;
   const auto taken = std::ranges::count_if(
       report.chunks, [this](const ChunkReport& chunk) { return chunk.contributors[self_]; });

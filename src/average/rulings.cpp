@@ -84,7 +84,7 @@ void add_sound_member(const Provenance& member, const MemberVerdict& verdict, Ru
   Provenance& common = ruling.common;
   common.history = std::max(common.history, member.history + 1);
   common.weight = std::max(common.weight, member.weight * verdict.factor);
-  ruling.samples += (member.weight + member.missed_samples) * verdict.factor;
+  ruling.samples += std::max(0.0, member.weight + member.missed_samples) * verdict.factor;
   for (std::size_t gauge = 0; gauge < common.gauges.size() && verdict.factor > 0; ++gauge) {
     Magnitude& largest = common.gauges[gauge].now;
     largest = std::ranges::max(largest, member.gauges[gauge].now, {}, &Magnitude::norm);

@@ -100,7 +100,9 @@ struct Provenance {
 
   // Only in auto mode.
   AnchorNews anchors{};
-  double missed_samples = 0;  // of earlier turns in which its work did not count
+  // Its samples less its weight: those of earlier turns in which its work did not count, and what a
+  // steady weight is off by.
+  double missed_samples = 0;
   std::uint32_t strikes = 0;  // of its recent updates (base/influence.hpp)
   std::uint16_t setup = 0;    // a hash of its optimizer's first settings; 0: unknown
   float emphasis = 1;         // it asks for so many times its weight (auto/moment_sharing.hpp)

@@ -22,7 +22,9 @@ void SampleCount::Sums::add(double kept, double fleet, double fastest) {
 
 void SampleCount::batch_ended(double samples, Time now) {
   own_ += samples;
-  const double since = seconds(now - known_at_.time.value_or(now));
+  double since = seconds(now - known_at_.time.value_or(now));
+  // What has slowed this peer down, such as a validation, may have slowed the others too.
+  if (own_rate_ > 0) since = std::min(since, (own_ - known_at_.own) / own_rate_);
   const double of_others = others_rate_ * std::min(since, periods_extrapolated * period_);
   value_ = std::max(value_, known_ + (own_ - known_at_.own) + of_others);
 }

@@ -104,7 +104,8 @@ void read_company(const wire::Provenance& message, Provenance& provenance) {
   provenance.anchors = {{message.kept_anchors().begin(), message.kept_anchors().end()},
                         message.settled_until(),
                         message.spoilt_step()};
-  provenance.missed_samples = is_amount(message.missed_samples()) ? message.missed_samples() : 0;
+  provenance.missed_samples =
+      is_amount(std::abs(message.missed_samples())) ? message.missed_samples() : 0;
   if (message.emphasis() > 1) provenance.emphasis = message.emphasis();
 }
 
