@@ -13,7 +13,6 @@ from typing import Any, Optional
 from compare import linux
 from compare.processes import Channel
 from compare.setting import Failure
-from moshpit._folder.files import place_of
 
 from size.figures import Outcome, is_measured
 from size.peer import Peer, Setting
@@ -52,6 +51,13 @@ def _run_peer(setting: Setting, index: int, run: Optional[str], channel: Channel
     os.environ.pop("MOSHPIT_INVITE", None)  # it must not join one of the user's runs
     peer = Peer(setting, index, lambda topic, value: channel.send({topic: value}))
     channel.send({"outcome": peer.train(run)})
+
+
+def _has_checkpoint(folder: str) -> bool:
+    if "://" not in folder:
+        return any(name.endswith(".checkpoint") for name in os.listdir(folder))
+    from moshpit._folder.bucket import BucketPath  # which the releases lack, to compare with
+    return any(name.endswith(".checkpoint") for name in BucketPath(folder).names())
 
 
 class Supervisor:
@@ -93,8 +99,7 @@ class Supervisor:
 
     def _is_saved(self) -> bool:
         """In another process, because one that has used a bucket cannot fork peers that do."""
-        look = _FORK.Process(target=lambda: os._exit(
-            all(file.suffix != ".checkpoint" for file in place_of(self._folder).iterdir())))
+        look = _FORK.Process(target=lambda: os._exit(not _has_checkpoint(self._folder)))
         look.start()
         look.join()
         return look.exitcode == 0
