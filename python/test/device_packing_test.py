@@ -89,9 +89,7 @@ class Packing(OptimizerRuns):
         self.assertEqual(self.train(gpu_cache="off"), "")
         moved, averaged = map(sum, zip(*self.passes))
         self.assertGreater(moved / averaged, 4)
-        # Timing decides how many means a pass applies, and each has up to 4.5 bits a value.
-        self.assertLess(max(moved - means * 4.5 / 8 for moved, means in self.passes),
-                        5 * PARAMETERS / 4)
+        self.assertLess(max(moved for moved, _ in self.passes), 5 * PARAMETERS / 4)
 
     def test_a_device_takes_its_drift_off_the_weights(self):
         for gpu_cache in ("on", "off"):
