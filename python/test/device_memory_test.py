@@ -17,6 +17,7 @@ from allocations import Allocations
 from device_packing_test import counted_passes
 from devices import DEVICE, counts_traffic
 from moshpit._state import device_cache, device_messages, device_packer, second_moments
+from moshpit._state.bus import Bus
 from optimizer_runs import OptimizerRuns
 from peer_threads import join
 from torch import nn
@@ -45,7 +46,7 @@ class FullCard(OptimizerRuns):
                 optimizer.step()
                 optimizer.zero_grad()
                 time.sleep(0.02)
-        return card.peak, sum(means for _, means in passes)
+        return card.peak, sum(means for _, means, _ in passes)
 
     def test_a_script_that_fits_alone_fits_in_a_run(self):
         peak, _ = self.fork(self.train, DEVICE, 2**40).result()
@@ -110,19 +111,44 @@ def message_of(*arrays):
                     for one in arrays)
 
 
+def made_up_pass(values, means):
+    """Returns a fragment's description, and the order to apply so many means and to pack.
+
+    Each mean has taken work of this peer, and more is under way.
+    """
+    rows = values // 128
+    numbers = np.arange(rows)
+    codes = ((numbers % CHUNK_ROWS == 0) << 9 | (numbers % 4 == 0) << 10).astype(np.int16)
+    flips, none = np.ones((rows // CHUNK_ROWS + 1, 128), np.int8), np.zeros(0)
+    work = [flips, np.ones(rows, np.float32), np.zeros((rows, 16), np.uint8), none, none]
+    order = [device_messages.CACHED, 0, device_messages.PACK, means, means, 0.5, 0, 0, 0, 0, 0]
+    return (message_of(np.full(rows, 128, np.uint8), codes, none),
+            message_of(np.array(order, np.float64), flips, *work * (2 * means + 1)))
+
+
+@counts_traffic
+class Traffic(unittest.TestCase):
+    def test_without_the_cache_a_pass_moves_under_five_bytes_a_value(self):
+        """In a run, timing decides how many means a pass applies."""
+        values = 150_016
+        shape, message = made_up_pass(values, means=1)
+        weights = types.SimpleNamespace(is_sharded=False, write=lambda *_: None,
+                                        read=lambda _, flat, __: flat.zero_())
+        packer = device_packer.DevicePacker(DEVICE, values, device_packer._OneRank(), Bus(),
+                                            device_cache.DeviceCache(DEVICE, 4 * values, "off"))
+        packer.describe(0, shape)
+        with counted_passes() as passes:
+            packer.make_pass(message, weights, bytearray(4 * values))
+        self.assertGreater(passes[0][0], 4 * values)
+        self.assertLess(passes[0][0], 5 * values)
+
+
 class Billion(unittest.TestCase):
     """Rank 0 makes the passes over one fragment, on meta tensors."""
 
     def counted(self, ranks, switch):
         """Returns the bytes that stay, and those that a pass adds."""
-        rows = BILLION // FRAGMENTS // 128
-        numbers = np.arange(rows)
-        codes = ((numbers % CHUNK_ROWS == 0) << 9 | (numbers % 4 == 0) << 10).astype(np.int16)
-        flips, none = np.ones((rows // CHUNK_ROWS + 1, 128), np.int8), np.zeros(0)
-        work = [flips, np.ones(rows, np.float32), np.zeros((rows, 16), np.uint8), none, none]
-        order = [device_messages.CACHED, 0, device_messages.PACK, 2, 2, 0.5, 0, 0, 0, 0, 0]
-        message = message_of(np.array(order, np.float64), flips, *work * 5)
-
+        shape, message = made_up_pass(BILLION // FRAGMENTS, means=2)
         device, bus = torch.device("meta"), mock.NonCallableMock(["upload", "read", "send", "wait"])
         bus.upload = bus.read = lambda *_: None  # a mock would keep the tensors
         team = types.SimpleNamespace(index=0, count=ranks, gather=lambda own: [own],
@@ -131,7 +157,7 @@ class Billion(unittest.TestCase):
         cache = device_cache.DeviceCache(device, 4 * BILLION // ranks, switch)
         packer = device_packer.DevicePacker(device, BILLION, team, bus, cache)
         cache.look(1, False, int)
-        packer.describe(0, message_of(np.full(rows, 128, np.uint8), codes, none))
+        packer.describe(0, shape)
         with Allocations(device) as card:
             for _ in range(2):
                 self.assertTrue(packer.make_pass(message, weights, b""))

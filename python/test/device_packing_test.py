@@ -42,7 +42,8 @@ def values_of(model):
 
 @contextlib.contextmanager
 def counted_passes():
-    """Yields the bytes that each pass over a model has moved, and how many means it applied."""
+    """Yields for each pass over a model the bytes that it has moved, the values of the means that
+    it applied, and the bytes that are neither its message, its answer nor one anchor."""
     passes, plain = [], device_packer.DevicePacker.make_pass
 
     def counted(packer, message, weights, anchor):
@@ -51,8 +52,9 @@ def counted_passes():
         moved = fake.traffic() - before if fake else {}
         order = device_messages.PassMessage(message)
         if order.target != device_messages.TRIAL and not packer._obstacle:
-            passes.append((moved.get("bytes_to_host", 0) + moved.get("bytes_to_device", 0),
-                           len(order.means) * len(anchor) // 4))
+            size = moved.get("bytes_to_host", 0) + moved.get("bytes_to_device", 0)
+            passes.append((size, len(order.means) * len(anchor) // 4,
+                           size - len(message) - len(answer) - order.reads_anchor * len(anchor)))
         return answer
 
     with mock.patch.object(device_packer.DevicePacker, "make_pass", counted):
@@ -80,16 +82,16 @@ class Packing(OptimizerRuns):
 
     def test_only_packed_changes_cross_the_bus(self):
         self.assertEqual(self.train(), "")
-        moved, averaged = map(sum, zip(*self.passes))
+        moved, averaged, _ = map(sum, zip(*self.passes))
         self.assertGreater(averaged, 3 * PARAMETERS)
         self.assertLess((moved - 4 * PARAMETERS) / averaged, 1)  # the cache is filled once
 
     @counts_traffic
     def test_without_the_cache_a_pass_uploads_the_anchor(self):
         self.assertEqual(self.train(gpu_cache="off"), "")
-        moved, averaged = map(sum, zip(*self.passes))
+        moved, averaged, _ = map(sum, zip(*self.passes))
         self.assertGreater(moved / averaged, 4)
-        self.assertLess(max(moved for moved, _ in self.passes), 5 * PARAMETERS / 4)
+        self.assertLess(max(abs(rest) for *_, rest in self.passes), PARAMETERS / 4 / 10)
 
     def test_a_device_takes_its_drift_off_the_weights(self):
         for gpu_cache in ("on", "off"):
@@ -119,7 +121,7 @@ class Packing(OptimizerRuns):
         import accelerate
         accelerator = accelerate.Accelerator(device_placement=False)
         self.assertEqual(self.train(accelerator.prepare), "")
-        self.assertTrue(any(means for _, means in self.passes))
+        self.assertTrue(any(means for _, means, _ in self.passes))
 
     def test_a_device_that_computes_in_16_bits_is_not_used(self):
         def rounded(kernels, packed, plain=device_rows.RowKernels.unpacked):
