@@ -1,10 +1,9 @@
-// Owner::sign_plan() and owners_terms() (moshpit/owner.hpp).
+// Owner::sign_plan() (moshpit/owner.hpp).
 #include <fmt/format.h>
 #include <utility>
 
 #include "moshpit/typed_path.hpp"
 #include "moshpit/weights.hpp"
-#include "net/authority.hpp"
 #include "owner/owner_session.hpp"
 #include "owner/signed_plan.hpp"
 #include "peer/plan_terms.hpp"
@@ -67,18 +66,6 @@ Result<OrderReceipt> Owner::sign_plan(const RunLength& length,
   if (orders.command == RunCommand::stop) orders.command = RunCommand::train;
   return session->give(orders, fmt::format("sets the run's length to {} {}", amount,
                                            length.samples > 0 ? "samples" : "steps"));
-}
-
-OwnersTerms owners_terms(const Invite& invite, const std::string& folder) {
-  if (!invite.personal || !Identity::check_system()) return {};
-  OwnersTerms terms{.is_guest =
-                        is_guest(decode_signed_grant(invite.personal->grant).value_or(Grant{}))};
-  const auto visit = Visit::open(invite, folder);
-  if (!visit) return terms;  // entering the run gives that error
-  (*visit)->exchange_orders();
-  const SignedPlan& plan = (*visit)->orders().plan;
-  terms.length = {plan.steps, plan.samples};
-  return terms;
 }
 
 }  // namespace moshpit
