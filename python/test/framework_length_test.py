@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Shared epochs, early stopping, loggers and a shared output_dir, in Transformers and Lightning."""
 
+import functools
+import os
 import time
 import unittest
 import warnings
@@ -14,6 +16,7 @@ from data_position_test import Stream
 from framework_resume_test import Value
 from lightning.pytorch.callbacks import EarlyStopping
 from lightning.pytorch.loggers import CSVLogger
+from optimizer_invite_test import free_address
 from optimizer_runs import OptimizerRuns
 from torch.utils.data import DataLoader
 
@@ -41,6 +44,11 @@ class Logs(transformers.TrainerCallback):
         self.all.append(dict(logs))
 
 
+def attach(trainer, folder, peers, options):
+    moshpit.attach(trainer, **{"run": folder / "run", "min_peers": peers, "listen": "127.0.0.1:0",
+                               **(options or {})})
+
+
 def train(folder, peers, options=None, pause=0.03, callbacks=(), output="output", **arguments):
     args = transformers.TrainingArguments(
         folder / output, optim="sgd", learning_rate=0.01, per_device_train_batch_size=5,
@@ -52,8 +60,7 @@ def train(folder, peers, options=None, pause=0.03, callbacks=(), output="output"
                                    callbacks=[logs, *callbacks])
     trainer.remove_callback(transformers.PrinterCallback)
     if peers:
-        moshpit.attach(trainer, run=folder / "run", min_peers=peers, listen="127.0.0.1:0",
-                       **options or {})
+        attach(trainer, folder, peers, options)
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         trainer.train()
@@ -129,8 +136,7 @@ def fit(folder, peers, options=None, **arguments):
         enable_model_summary=False, enable_checkpointing=False, num_sanity_val_steps=0,
         **{"max_epochs": 3, **arguments})
     if peers:
-        moshpit.attach(trainer, run=folder / "run", min_peers=peers, listen="127.0.0.1:0",
-                       **options or {})
+        attach(trainer, folder, peers, options)
     trainer.fit(model, DataLoader(DATA, 5, shuffle=True), DataLoader([0]))
     return {"passes": model.passes(), "value": model.value.item(), "validated": model.validated,
             "epoch": trainer.current_epoch, "logged": logger.experiment.metrics_keys}
@@ -183,6 +189,44 @@ class Lightning(OptimizerRuns):
                  for callbacks in ([EarlyStopping("loss", patience=1)], [])]
         first, second = (peer.result()["value"] for peer in peers)
         self.assertEqual(first, second)
+
+
+class Owned(OptimizerRuns):
+    def setUp(self):
+        super().setUp()
+        self.path, self.point = self.folder(), free_address()
+        self.enterContext(mock.patch.dict(os.environ, XDG_STATE_HOME=str(self.path / "home")))
+        self.owner = moshpit.Owner.create(self.path / "owner.key", self.point)
+
+    def check_extension(self, script):
+        options = {"run": self.owner.invite("guest"), "listen": self.point, "keep_batch": True,
+                   "checkpoints": self.path / "guest"}
+        self.assertEqual(script(self.path, 1, options)["passes"], 3)
+        with self.assertWarnsRegex(moshpit.TrainingWarning, "sets the run's length"):
+            self.owner.plan(self.path / "guest", samples=5 * len(DATA))
+        self.assertAlmostEqual(script(self.path, 1, options)["passes"], 2, delta=0.05)
+
+    def check_early_stopping(self, script, **stopping):
+        """A run that was complete would train nothing more."""
+        options = {"run": self.owner.invite("guest"), "listen": self.point, "share_epochs": True,
+                   "checkpoints": self.path / "guest"}
+        first = script(self.path, 1, options, **stopping)["passes"]
+        self.assertLess(first, 2.5)
+        self.assertAlmostEqual(first + script(self.path, 1, options)["passes"], 3, delta=0.05)
+
+    def test_the_owner_extends_a_transformers_run(self):
+        self.check_extension(functools.partial(train, pause=0))
+
+    def test_the_owner_extends_a_lightning_run(self):
+        self.check_extension(fit)
+
+    def test_a_guest_that_transformers_stops_early_only_leaves(self):
+        self.check_early_stopping(
+            functools.partial(train, pause=0), callbacks=[transformers.EarlyStoppingCallback(2)],
+            eval_strategy="steps", eval_steps=10, metric_for_best_model="loss")
+
+    def test_a_guest_that_lightning_stops_early_only_leaves(self):
+        self.check_early_stopping(fit, callbacks=[EarlyStopping("loss", patience=1)])
 
 
 if __name__ == "__main__":
