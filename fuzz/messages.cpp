@@ -173,7 +173,7 @@ Parsers message_parsers() {
       family("check-in", decode_check_in,
              CheckIn{VisitorRole::candidate, 1, 2, 3, 4, 5, true, true}),
       family("check-in answer", decode_check_in_answer, CheckInAnswer{true, 2, {contact}},
-             CheckInAnswer{false, 1, {}, StartBar::completed, KeptCheckpoint{{1, 2}, 3, 4}}),
+             CheckInAnswer{false, 1, {}, StartBar::completed, KeptCheckpoint{{1, 2}, 3, 4}, true}),
       family("health", decode_health, example_health()),
       family("relay header", decode_relay_header, RelayHeader{RelayKind::bulk, peer, 1, 2, 3}),
       family("tunnel proof", decode_tunnel_proof, TunnelProof{note, note}),

@@ -15,7 +15,6 @@
 namespace moshpit {
 namespace {
 
-// While no trainer is there, or the run has made no average yet.
 constexpr double seconds_between_looks = 1;
 
 void rest(double seconds, const std::stop_token& stop) {
@@ -55,17 +54,23 @@ HelperCheckpoints::HelperCheckpoints(Helper& helper, Invite invite, BandwidthLim
       thread_([this](const std::stop_token& stop) { work(stop); }) {}
 
 void HelperCheckpoints::work(const std::stop_token& stop) {
-  while (!stop.stop_requested()) {
+  helper_.keep_final_models();
+  for (double until_due = 0; !stop.stop_requested(); until_due -= seconds_between_looks) {
     rest(seconds_between_looks, stop);
-    if (!helper_.status().has_run) continue;
-    const auto checkpoint = fetch_checkpoint(invite_, bandwidth_, stop);
-    if (checkpoint && checkpoint->step == 0) continue;
-    const auto saved = checkpoint ? save(*checkpoint) : checkpoint.error();
-    if (!saved && !stop.stop_requested()) {
-      output_.warn("No checkpoint was saved this time. " + saved.error().message());
-    }
-    rest((saved ? options_.seconds : options_.seconds / 10) - seconds_between_looks, stop);
+    const HelperStatus status = helper_.status();
+    if (status.awaits_final_model || (status.has_run && until_due <= 0)) until_due = keep(stop);
+    if (status.awaits_final_model) helper_.stop_awaiting();
   }
+}
+
+double HelperCheckpoints::keep(const std::stop_token& stop) {
+  const auto checkpoint = fetch_checkpoint(invite_, bandwidth_, stop);
+  if (checkpoint && checkpoint->step == 0) return 0;
+  const auto saved = checkpoint ? save(*checkpoint) : checkpoint.error();
+  if (!saved && !stop.stop_requested()) {
+    output_.warn("No checkpoint was saved this time. " + saved.error().message());
+  }
+  return saved ? options_.seconds : options_.seconds / 10;
 }
 
 // The folder follows the live run. What that does not continue is set aside, and never deleted.

@@ -1,5 +1,5 @@
-// HelperCheckpoints: downloads the live run's model now and then, saves it, and has the helper
-// offer it to machines that find no run. It works on a thread of its own.
+// HelperCheckpoints: downloads the live run's model now and then and at its end, saves it, and has
+// the helper offer it to machines that find no run. It works on a thread of its own.
 #pragma once
 
 #include <cstddef>
@@ -33,6 +33,8 @@ class HelperCheckpoints {
 
  private:
   void work(const std::stop_token& stop);
+  // Returns the seconds until the next one is due.
+  double keep(const std::stop_token& stop);
   Result<void> save(const Checkpoint& checkpoint);
 
   Helper& helper_;

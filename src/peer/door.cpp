@@ -333,7 +333,8 @@ Snapshot Peer::Door::snapshot() {
     snapshot.bytes_received = network.counters().bytes_received;
     snapshot.model_bytes_received = participant.model_bytes_received();
     snapshot.download = participant.download_progress();
-    snapshot.serves_late_peer = participant.serves_late_peer();
+    snapshot.serves_late_peer =
+        participant.serves_late_peer() || (rendezvous_ && rendezvous_->is_awaited());
     return snapshot;
   });
 }

@@ -57,6 +57,14 @@ struct Helper::Parts {
     peer->shelf().put(kept.checkpoint, std::ifstream(kept.file, std::ios::binary));
   }
 
+  template <class Work>
+  std::invoke_result_t<Work> on_loop(Work work) {
+    std::packaged_task<std::invoke_result_t<Work>()> task(std::move(work));
+    auto result = task.get_future();
+    loop.post([&task] { task(); });
+    return result.get();
+  }
+
   using MeetingPorts = std::vector<MeetingPort>;
 
   RealLoop loop;
@@ -113,17 +121,19 @@ Helper::~Helper() {
 const PeerId& Helper::id() const { return parts_->identity.id(); }
 
 void Helper::offer_checkpoint(const KeptFile& kept) {
-  std::packaged_task<void()> task([&] { parts_->offer(kept); });
-  auto done = task.get_future();
-  parts_->loop.post([&task] { task(); });
-  done.get();
+  parts_->on_loop([&] { parts_->offer(kept); });
+}
+
+void Helper::keep_final_models() {
+  parts_->on_loop([this] { parts_->peer->meeting_point().keep_final_models(); });
+}
+
+void Helper::stop_awaiting() {
+  parts_->on_loop([this] { parts_->peer->meeting_point().stop_awaiting(); });
 }
 
 HelperStatus Helper::status() {
-  std::packaged_task<HelperStatus()> task([this] { return parts_->peer->status(); });
-  auto status = task.get_future();
-  parts_->loop.post([&task] { task(); });
-  return status.get();
+  return parts_->on_loop([this] { return parts_->peer->status(); });
 }
 
 }  // namespace moshpit

@@ -31,6 +31,9 @@ class Helper {
   HelperStatus status();
   // To machines that find no run at this meeting point.
   void offer_checkpoint(const KeptFile& kept);
+  // As those of MeetingPoint.
+  void keep_final_models();
+  void stop_awaiting();
 
  private:
   struct Parts;

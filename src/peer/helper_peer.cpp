@@ -69,6 +69,7 @@ HelperPeer::HelperPeer(Loop& loop, Transport& transport, const Credentials& cred
 HelperStatus HelperPeer::status() const {
   HelperStatus status{.bytes_relayed = forwarder_.bytes_forwarded()};
   status.has_run = meeting_point_.has_run(loop_.now());
+  status.awaits_final_model = meeting_point_.awaits_final_model();
   if (network_.authority()) status.dismissal = network_.authority()->dismissal(true);
   for (const Address& address : network_.self().addresses) {
     status.addresses.push_back(address.text());

@@ -31,6 +31,7 @@ struct HelperStatus {
   std::string problem{};             // why it is of no use, and the fix; empty if nothing is known
   std::optional<Error> dismissal{};  // by the run's owner
   bool has_run = false;              // members check in with it
+  bool awaits_final_model = false;
 };
 
 class HelperPeer {
@@ -50,6 +51,7 @@ class HelperPeer {
   HelperStatus status() const;
   Network& network() { return network_; }
   CheckpointShelf& shelf() { return shelf_; }
+  MeetingPoint& meeting_point() { return meeting_point_; }
 
  private:
   // Answers the questions of one protocol with a function.

@@ -17,20 +17,25 @@ CheckInAnswer MeetingPoint::check_in(const Contact& from, const CheckIn& said, T
   }
   const auto known = visitors_.find(from.id);
   const Time since = known == visitors_.end() ? now : known->second.since;
-  if (said.role == VisitorRole::member) {
-    const auto members = std::ranges::count_if(
-        visitors_, [](const auto& entry) { return entry.second.said.role == VisitorRole::member; });
-    memory_.saw_member(said, static_cast<std::size_t>(members), known == visitors_.end());
-  }
+  if (said.role == VisitorRole::member) saw_member(said, known == visitors_.end());
   visitors_.insert_or_assign(from.id, Visitor{from, said, since, now});
 
   CheckInAnswer answer{.members = members_for(from, said)};
+  answer.awaits_final_model = said.has_completed && awaits_final_model();
   if (said.role != VisitorRole::candidate) return answer;
   answer.supporters = static_cast<std::uint32_t>(supporters_of(said));
   if (answer.members.empty()) answer.bar = bar_to(said);
   answer.may_start = !permitted_ && bar_to(said) == StartBar::none && is_chosen(from.id, now);
   if (answer.may_start) permitted_ = from.id;
   return answer;
+}
+
+void MeetingPoint::saw_member(const CheckIn& said, bool is_new) {
+  const auto members = std::ranges::count_if(
+      visitors_, [](const auto& entry) { return entry.second.said.role == VisitorRole::member; });
+  memory_.saw_member(said, static_cast<std::size_t>(members), is_new);
+  if (members == 0 && final_model_ != FinalModel::unwanted) final_model_ = FinalModel::ahead;
+  if (said.has_completed && final_model_ == FinalModel::ahead) final_model_ = FinalModel::awaited;
 }
 
 bool MeetingPoint::has_run(Time now) const {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <vector>
@@ -34,7 +35,17 @@ class MeetingPoint {
 
   bool has_run(Time now) const;
 
+  // For a helper that keeps checkpoints: the members of each run that ends are asked to stay,
+  // until it has tried to download their model.
+  void keep_final_models() { final_model_ = FinalModel::ahead; }
+  bool awaits_final_model() const { return final_model_ == FinalModel::awaited; }
+  void stop_awaiting() {
+    if (awaits_final_model()) final_model_ = FinalModel::tried;
+  }
+
  private:
+  enum class FinalModel : std::uint8_t { unwanted, ahead, awaited, tried };
+
   struct Visitor {
     Contact contact;
     CheckIn said;
@@ -42,6 +53,7 @@ class MeetingPoint {
     Time last;
   };
 
+  void saw_member(const CheckIn& said, bool is_new);
   std::vector<Contact> members_for(const Contact& from, const CheckIn& said) const;
   std::size_t supporters_of(const CheckIn& said) const;
   StartBar bar_to(const CheckIn& said) const { return memory_.bar_to(said, supporters_of(said)); }
@@ -50,6 +62,7 @@ class MeetingPoint {
   std::map<PeerId, Visitor> visitors_;
   std::optional<PeerId> permitted_;
   RunMemory memory_;
+  FinalModel final_model_ = FinalModel::unwanted;
 };
 
 }  // namespace moshpit

@@ -43,6 +43,19 @@ TEST_F(MeetingPointTest, NobodyStartsARunAgainThatIsComplete) {
   EXPECT_TRUE(at(1h + 5s, 3, longer).may_start);
 }
 
+TEST_F(MeetingPointTest, AKeeperAwaitsEachRunsFinalModelOnce) {
+  const CheckIn done{.role = VisitorRole::member, .has_completed = true};
+  EXPECT_FALSE(at(0s, 1, done).awaits_final_model);
+  point.keep_final_models();
+  for (const Duration began : {1h, 2h}) {
+    EXPECT_FALSE(at(began, 1, member).awaits_final_model);
+    EXPECT_TRUE(at(began + 1s, 1, done).awaits_final_model);
+    point.stop_awaiting();
+    EXPECT_FALSE(at(began + 2s, 2, member).awaits_final_model);
+    EXPECT_FALSE(at(began + 3s, 2, done).awaits_final_model);
+  }
+}
+
 TEST_F(MeetingPointTest, GuestsWithAnotherPlanMustOutnumberTheLastRun) {
   for (const int number : {1, 2}) at(0s, number, {.role = VisitorRole::member, .errand = 7});
   CheckIn odd{.role = VisitorRole::candidate, .plan_digest = 8, .errand = 8, .is_unvouched = true};

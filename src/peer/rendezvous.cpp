@@ -20,6 +20,8 @@ constexpr Duration between_check_ins_of_members = 2s;
 constexpr Duration check_in_spacing = 20ms;
 // A meeting point that takes longer counts as down.
 constexpr Duration check_in_takes = 3s;
+// So no helper can keep a finished machine running, except by a download that makes progress.
+constexpr Duration longest_awaited = 120s;
 // The network ends a dial by itself; this covers a slow name server as well.
 constexpr Duration reaching_takes = 15s;
 // One attempt, as in Peer::join_run().
@@ -113,7 +115,7 @@ std::optional<Error> Rendezvous::reason_to_give_up() const {
     auto objection = objection_to(*plan, authority->orders().plan, authority->grant());
     if (objection) return objection;
   }
-  if (!seeker_.is_barred(StartBar::completed)) return std::nullopt;
+  if (!seeker_.is_barred(StartBar::completed) || keeper()) return std::nullopt;
   return Error(ErrorCode::refused,
                "The run of this invite is already complete, and this machine does not have its "
                "final checkpoint. To train it again, make a new invite or restart the helper.",
@@ -146,6 +148,7 @@ std::uint64_t Rendezvous::rollback() const {
 Task<bool> Rendezvous::announce_completion() {
   if (own_.role != VisitorRole::member || own_.has_completed) co_return false;
   own_.has_completed = true;
+  completed_ = network_.loop().now();
   TaskGroup visits(network_.loop());
   for (std::size_t point = 0; point < hosts_.size(); ++point) {
     if (hosts_[point] && network_.connected(hosts_[point]->id)) visits.spawn(visit_once(point));
@@ -155,7 +158,12 @@ Task<bool> Rendezvous::announce_completion() {
 }
 
 Task<> Rendezvous::visit_once(std::size_t point) {
-  [[maybe_unused]] const auto answer = co_await visit(point);
+  const auto answer = co_await visit(point);
+  note(point, answer);
+}
+
+bool Rendezvous::is_awaited() const {
+  return !awaiting_.empty() && network_.loop().now() < completed_ + longest_awaited;
 }
 
 CheckIn Rendezvous::check_in_for(std::size_t point) const {
@@ -282,7 +290,9 @@ Task<> Rendezvous::merge_with(std::vector<Contact> members) {
 
 // Waiting does not cure another protocol version, or a key that is in use twice.
 void Rendezvous::note(std::size_t point, const Result<CheckInAnswer>& answer) {
+  awaiting_.erase(point);
   if (answer) {
+    if (answer->awaits_final_model) awaiting_.insert(point);
     seeker_.answered(point, *answer);
   } else {
     seeker_.failed(point, answer.error().message());

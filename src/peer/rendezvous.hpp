@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,8 @@ class Rendezvous final : public Service {
 
   // Tells the meeting points that the run has ended, so that nobody trains it again.
   Task<bool> announce_completion();
+  // Since then, by a helper that has not begun to download the final model.
+  bool is_awaited() const;
 
   Task<Bytes> answer(Contact from, Bytes question) override;
   Task<Bytes> answer_watcher(PeerId from, Bytes question) override;
@@ -91,6 +94,8 @@ class Rendezvous final : public Service {
   MeetingPoint meeting_point_;
   Seeker seeker_;
   std::vector<std::optional<Contact>> hosts_;  // who was last found at each meeting point
+  std::set<std::size_t> awaiting_;             // meeting points
+  Time completed_{};
   std::string join_failure_;
   std::string fetch_failure_;
   bool is_fetching_ = false;

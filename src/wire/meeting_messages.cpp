@@ -27,6 +27,7 @@ Bytes encode(const CheckInAnswer& answer) {
   message.set_supporters(answer.supporters);
   for (const Contact& member : answer.members) to_wire(member, *message.add_members());
   message.set_bar(static_cast<std::uint32_t>(answer.bar));
+  message.set_awaits_final_model(answer.awaits_final_model);
   if (answer.kept) {
     wire::KeptCheckpoint& kept = *message.mutable_kept();
     kept.set_step(answer.kept->file.number);
@@ -69,6 +70,7 @@ std::optional<CheckInAnswer> decode_check_in_answer(ByteView bytes) {
   }
   if (message.bar() > static_cast<std::uint32_t>(StartBar::other_plan)) return std::nullopt;
   answer.bar = static_cast<StartBar>(message.bar());
+  answer.awaits_final_model = message.awaits_final_model();
   if (!message.has_kept()) return answer;
   const wire::KeptCheckpoint& kept = message.kept();
   const auto digest = digest_from_wire(kept.digest());

@@ -54,6 +54,7 @@ struct CheckInAnswer {
   std::vector<Contact> members{};  // some of the run's; none if there is no run
   StartBar bar = StartBar::none;
   std::optional<KeptCheckpoint> kept{};
+  bool awaits_final_model = false;  // a helper is about to download it
 
   bool operator==(const CheckInAnswer&) const = default;
 };

@@ -291,7 +291,7 @@ class OwnedRun(ProgramTest):
         last = checkpoints(kept)[-1]
         self.assertEqual(len(self.weights_in(last)), len(self.weights_in_export(file)))
 
-        self.start_helper("cloud", "--checkpoints", kept)
+        helper = self.start_helper("cloud", "--checkpoints", kept)
         self.owner("pause")
         machines = [self.start(name) for name in names]
         entered = [machine.next("member") for machine in machines]
@@ -304,7 +304,19 @@ class OwnedRun(ProgramTest):
         for machine in machines:
             machine.ends()
         self.owner("continue")
-        self.assertIn("already complete", self.start("late").next("error")["message"])
+        final = self.weights_in(self.folder / "alice")
+        self.assertGreater(step_of(checkpoints(kept)[-1]), step_of(last))
+        self.assertEqual(self.weights_in(kept), final)
+        self.start("late").next("over")
+        helper.process.kill()
+        helper.process.wait()
+        self.start_helper("cloud", "--checkpoints", kept)
+        self.start("later").next("over")
+
+    def test_a_relay_knows_when_the_run_is_over(self):
+        self.start_helper()
+        self.guest("alice", steps="5").ends()
+        self.assertIn("already complete", self.guest("late", steps="5").next("error")["message"])
 
     def test_an_invite_expires(self):
         self.start("owner").next("member")
