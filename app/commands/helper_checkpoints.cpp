@@ -16,6 +16,7 @@ namespace moshpit {
 namespace {
 
 constexpr double seconds_between_looks = 1;
+constexpr int tries_for_final_model = 4;
 
 void rest(double seconds, const std::stop_token& stop) {
   std::mutex mutex;
@@ -58,15 +59,29 @@ void HelperCheckpoints::work(const std::stop_token& stop) {
   for (double until_due = 0; !stop.stop_requested(); until_due -= seconds_between_looks) {
     rest(seconds_between_looks, stop);
     const HelperStatus status = helper_.status();
-    if (status.awaits_final_model || (status.has_run && until_due <= 0)) until_due = keep(stop);
-    if (status.awaits_final_model) helper_.stop_awaiting();
+    if (status.awaits_final_model) {
+      keep_final_model(stop);
+    } else if (status.has_run && until_due <= 0) {
+      until_due = keep(stop);
+    }
   }
+}
+
+// A download takes a state that two trainers have reached, and the second may be late.
+void HelperCheckpoints::keep_final_model(const std::stop_token& stop) {
+  is_final_ = false;
+  for (int tries = 0; tries < tries_for_final_model && !is_final_; ++tries) {
+    rest(tries * seconds_between_looks, stop);
+    keep(stop);
+  }
+  helper_.stop_awaiting();
 }
 
 double HelperCheckpoints::keep(const std::stop_token& stop) {
   const auto checkpoint = fetch_checkpoint(invite_, bandwidth_, stop);
   if (checkpoint && checkpoint->step == 0) return 0;
   const auto saved = checkpoint ? save(*checkpoint) : checkpoint.error();
+  is_final_ = saved && checkpoint->step >= checkpoint->plan.steps;
   if (!saved && !stop.stop_requested()) {
     output_.warn("No checkpoint was saved this time. " + saved.error().message());
   }

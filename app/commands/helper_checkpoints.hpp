@@ -33,6 +33,7 @@ class HelperCheckpoints {
 
  private:
   void work(const std::stop_token& stop);
+  void keep_final_model(const std::stop_token& stop);
   // Returns the seconds until the next one is due.
   double keep(const std::stop_token& stop);
   Result<void> save(const Checkpoint& checkpoint);
@@ -43,6 +44,7 @@ class HelperCheckpoints {
   Options options_;
   const Output& output_;
   std::optional<KeptFile> kept_;
+  bool is_final_ = false;  // the latest download
   std::jthread thread_;
 };
 

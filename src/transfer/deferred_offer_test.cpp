@@ -46,6 +46,26 @@ TEST(DeferredOffer, DonorsHashOnceAndTheSameStepWhileStepsGoOn) {
   }
 }
 
+TEST(DeferredOffer, NobodyJoinsADownloadWhosePeerHasLeft) {
+  Company company(1000);
+  Donor& donor = company.first->participant.donor();
+  donor.lend([](const PeerId& /*peer*/) {}, [] { return true; });
+  const std::vector<Member*> visitors{&company.add(), &company.add()};
+  sim::World& world = company.world;
+  for (std::uint64_t step = 1; step <= visitors.size(); ++step) {
+    company.first->participant.defer_state(deferred_state(step), [&](const RunState& state) {
+      world.at(world.now() + 1ms,
+               [&donor, state] { donor.hashed(state, HashedState(state.more.front())); });
+    });
+    Member& visitor = *visitors[step - 1];
+    visitor.download(60s);
+    ASSERT_TRUE(company.downloads(visitor) && *visitor.state);
+    EXPECT_EQ(visitor.state->value().step, step);
+    world.host(step).crash();
+    world.run_until(world.now() + 500ms);
+  }
+}
+
 TEST(DeferredOffer, APausedDonorGivesItsNewestStateAndHoldsNoOlderOne) {
   RunPlan plan = plan_of(1000);
   plan.fragments = 2;

@@ -159,11 +159,14 @@ Time Donor::State::needed_until() const {
   return *named_at + (takers.empty() ? offer_stands : download_pause);
 }
 
+bool Donor::has_linked_taker(const State& state) const {
+  return std::ranges::any_of(state.takers,
+                             [this](const PeerId& peer) { return network_.connected(peer); });
+}
+
 bool Donor::has_taker() const {
-  const auto is_linked = [this](const PeerId& peer) { return network_.connected(peer); };
   return std::ranges::any_of(states_, [&](const State& state) {
-    return state.named_at > network_.loop().now() - offer_stands &&
-           std::ranges::any_of(state.takers, is_linked);
+    return state.named_at > network_.loop().now() - offer_stands && has_linked_taker(state);
   });
 }
 
@@ -180,7 +183,8 @@ std::set<PeerId> Donor::takers() const {
 Donor::State* Donor::download_to_join() {
   if (!joins_downloads_ || !joins_downloads_()) return nullptr;
   const auto found = std::ranges::find_if(states_, [this](const State& state) {
-    return state.named_at > network_.loop().now() - download_rests;
+    return state.named_at > network_.loop().now() - download_rests &&
+           (state.takers.empty() || has_linked_taker(state));
   });
   return found == states_.end() ? nullptr : &*found;
 }

@@ -119,6 +119,7 @@ class Donor final : public Service {
   Task<Bytes> piece_or_referral(Contact to, PieceQuestion question);
   Task<Bytes> piece(PeerId to, PieceQuestion question);
   State* download_to_join();
+  bool has_linked_taker(const State& state) const;
   double line_in_use() const { return line_ ? line_() : 0; }
   bool has(const PieceQuestion& question, const PeerId& taker);
   State* find(const Digest& state, const PeerId& taker);
