@@ -61,7 +61,7 @@ foreach(name folder_faults page)
   moshpit_package_test(python_${name} processes test/${name}_test.py)
 endforeach()
 # The longest come first, so that no core is idle at the end.
-foreach(name bucket launch launch_trainers torchrun own_loop sharing_rules)
+foreach(name bucket deploy launch launch_trainers torchrun own_loop sharing_rules)
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
 endforeach()
 foreach(name examples learning fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
