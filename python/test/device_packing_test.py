@@ -91,6 +91,7 @@ class Packing(OptimizerRuns):
         self.assertEqual(self.train(gpu_cache="off"), "")
         moved, averaged, _ = map(sum, zip(*self.passes))
         self.assertGreater(moved / averaged, 4)
+        self.assertLess(max(moved for moved, *_ in self.passes), 5 * PARAMETERS / 4)
         self.assertLess(max(abs(rest) for *_, rest in self.passes), PARAMETERS / 4 / 10)
 
     def test_a_device_takes_its_drift_off_the_weights(self):
