@@ -26,6 +26,10 @@ class PythonModel {
         hears_of_end_(py::hasattr(model_, "_end_training")) {
     for (std::size_t i = 0; i < parts_.size(); ++i) parts_[i] = array_of(part_names[i]);
     moments_ = array_of("_second_moments");
+    for (const py::handle axis : py::getattr(model_, "_second_moment_axes", py::tuple())) {
+      const auto at = [axis](int i) { return axis[py::int_(i)].cast<std::size_t>(); };
+      axes_.push_back({at(0), at(1), at(2), at(3), at(4)});
+    }
   }
   PythonModel(const PythonModel&) = delete;
   PythonModel& operator=(const PythonModel&) = delete;
@@ -70,7 +74,8 @@ class PythonModel {
       trained.second_moments = {
           {moments_.mutable_data(), static_cast<std::size_t>(moments_.size())},
           [this] { call("_read_second_moments"); },
-          [this] { call("_write_second_moments"); }};
+          [this] { call("_write_second_moments"); },
+          axes_};
     }
     return trained;
   }
@@ -252,6 +257,7 @@ class PythonModel {
   bool is_on_device_;
   bool hears_of_end_;
   std::array<Array, part_names.size()> parts_;
+  std::vector<SecondMoments::Axis> axes_;
   Array moments_;
   std::string text_;  // what the latest call returned, if that was a string or bytes
   std::exception_ptr failure_;

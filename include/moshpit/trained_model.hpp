@@ -55,9 +55,20 @@ struct DevicePacker {
 // mean of each row. The peers of an auto run average it now and then, weighted by their samples.
 // Without that, what only one peer has in its data may never be learnt.
 struct SecondMoments {
+  // Says that the summary has the mean of each row of a tensor, or of each column.
+  struct Axis {
+    std::size_t first = 0;  // the tensor's place in the parameters
+    std::size_t elements = 0;
+    std::size_t first_mean = 0;  // in the summary
+    std::size_t means = 0;
+    std::size_t row_length = 1;  // 1 for the means of columns, and for a vector's own values
+  };
+
   std::span<float> summary;     // in the same order at all peers; at most twice the parameters
   std::function<void()> read;   // sets it
   std::function<void()> write;  // moves the optimizer's moments towards it
+  // Optional. Weights whose second moments stand out along an axis are rounded more finely.
+  std::vector<Axis> axes = {};
 };
 
 // A tensor in main memory. In TrainedModel::parameters, its last dimension varies fastest.

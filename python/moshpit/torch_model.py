@@ -397,6 +397,7 @@ class TorchModel(TrainedModel):
         shared = self._vectors["parameters"].entries if plan.mode == "auto" else []
         self._summary = SecondMoments(self._wrapped, self._bus, shared, self._parameters())
         self._second_moments = self._summary.array
+        self._second_moment_axes = self._summary.axes
         self._watch = FrozenWatch({name: one for name, one in self._named.frozen().items()
                                    if not self.layout or name not in self._named.also_averaged})
 

@@ -120,10 +120,10 @@ def made_up_pass(values, means):
     numbers = np.arange(rows)
     codes = ((numbers % CHUNK_ROWS == 0) << 9 | (numbers % 4 == 0) << 10).astype(np.int16)
     flips, none = np.zeros((rows // CHUNK_ROWS + 1, 16), np.uint8), np.zeros(0)
-    work = [flips, np.ones(rows, np.float32), np.zeros((rows, 16), np.uint8), none, none]
+    work = [flips, np.ones(rows, np.float32), np.zeros((rows, 16), np.uint8), *[none] * 4]
     order = [device_messages.CACHED, 0, device_messages.PACK, means, means, 0.5, 0, 0, 0, 0, 0]
     return (message_of(np.full(rows, 128, np.uint8), codes, none),
-            message_of(np.array(order, np.float64), flips, *work * (2 * means + 1)))
+            message_of(np.array(order, np.float64), flips, *work * (2 * means + 1), none, none))
 
 
 @counts_traffic

@@ -43,6 +43,19 @@ class Regression:
         return errors.square().sum(1).mean().item() + NOISE**2
 
 
+class InputsAsRows(nn.Module):
+    def __init__(self, inputs, outputs):
+        super().__init__()
+        self.rows = nn.Parameter(nn.Linear(inputs, outputs).weight.detach().T.contiguous())
+
+    @property
+    def weight(self):
+        return self.rows.T
+
+    def forward(self, x):
+        return x @ self.rows
+
+
 class Clusters:
     """Only one peer has examples of the rare classes."""
 
@@ -71,12 +84,19 @@ class RoundingTest(LockstepRuns):
         losses = self.train(problem, EQUAL, data.expected_loss, bandwidth=SLOW_LINK)
         self.assertLess(losses[300], 1.5 * data.expected_loss(problem.in_plain_pytorch()))
 
-    def test_adam_converges_with_a_few_inputs_that_are_a_hundred_times_as_large(self):
+    def assert_adam_keeps_up_with_large_inputs(self, model):
         data = Regression(torch.where(torch.arange(256) % 64 == 0, 100.0, 1.0), 32, batch_size=64)
         data.slopes *= 16
-        problem = Problem(data.model, partial(Adam, lr=0.05), data.loss, 300)
-        losses = self.train(problem, EQUAL[:3], data.expected_loss, bandwidth=SLOW_LINK)
+        problem = Problem(model, partial(Adam, lr=0.05), data.loss, 300)
+        losses = self.train(problem, EQUAL[:3], data.expected_loss, tick_seconds=0.004,
+                            bandwidth=SLOW_LINK)
         self.assertLess(losses[300], 1.5 * data.expected_loss(problem.in_plain_pytorch()))
+
+    def test_adam_converges_with_a_few_inputs_that_are_a_hundred_times_as_large(self):
+        self.assert_adam_keeps_up_with_large_inputs(partial(nn.Linear, 256, 32, bias=False))
+
+    def test_the_same_if_the_inputs_are_the_rows_of_the_matrix(self):
+        self.assert_adam_keeps_up_with_large_inputs(partial(InputsAsRows, 256, 32))
 
     def test_the_final_averages_do_not_spoil_the_model(self):
         rows, rank = 2000, 8

@@ -25,7 +25,7 @@ from torch.optim import SGD, Adadelta, Adam, AdamW, NAdam, RAdam, RMSprop, Spars
 
 os.environ["GLOO_SOCKET_IFNAME"] = "lo"
 SHAPES = {"scalar": (), "bias": (3,), "matrix": (5, 2), "row": (1, 4), "kernel": (4, 3, 2, 2)}
-LENGTH = 1 + 3 + 7 + 1 + 16
+LENGTH = 1 + 3 + 7 + 5 + 16
 
 
 def module_of(shapes=None, **options):
@@ -74,7 +74,7 @@ def moments(model):
 
 
 def summary_of(tensors):
-    parts = [[one] if one.dim() < 2 else [one.mean(1), one.mean(0)][:len(one)] for one in tensors]
+    parts = [[one] if one.dim() < 2 else [one.mean(1), one.mean(0)] for one in tensors]
     return torch.cat([one for part in parts for one in part]).float()
 
 
@@ -92,6 +92,16 @@ class Summary(OptimizerRuns):
     def setUp(self):
         super().setUp()
         torch.manual_seed(0)
+
+    def test_the_axes_say_which_weights_each_mean_is_of(self):
+        model = peer(steps=3)
+        summary, values = read(model), torch.cat([one.flatten() for one in moments(model)]).float()
+        described = 0
+        for first, elements, first_mean, means, row_length in model._second_moment_axes:
+            lines = values[first:first + elements].view(-1, means, row_length)
+            torch.testing.assert_close(summary[first_mean:first_mean + means], lines.mean((0, 2)))
+            described += means
+        self.assertEqual(described, len(summary))
 
     def test_read_gives_corrected_means_and_changes_nothing(self):
         model = peer(steps=3)

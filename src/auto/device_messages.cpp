@@ -31,6 +31,17 @@ Items taken_from(std::string_view& answer, Items items) {
   return items;
 }
 
+MagnifiedByChunk magnified_by_chunk(const Pass& pass) {
+  MagnifiedByChunk all;
+  for (const ChunkShape& chunk : pass.chunks) all.push_back(pass.magnified_in(chunk));
+  return all;
+}
+
+void append_magnified(std::string& message, const MagnifiedInRows& magnified) {
+  append_array(message, magnified.places);
+  append_array(message, magnified.factors);
+}
+
 }  // namespace
 
 std::string rows_message(std::span<const ChunkShape> chunks, std::span<const float> trial) {
@@ -93,10 +104,12 @@ std::string pass_message(const Pass& pass, PassTarget target) {
     append_array(message, rows.negative);
     append_array(message, rows.masked);
     append_array(message, rows.zeros);
+    append_magnified(message, rows.magnified);
   };
   for (const Packed& mean : pass.means) append_packed(mean, 1);
   for (const auto& [work, pull] : pass.taken) append_packed(work, -pull);
   if (packs && !pass.under_way.empty()) append_packed(pass.under_way, -1);
+  append_magnified(message, magnified_in_rows(pass.chunks, magnified_by_chunk(pass)));
   return message;
 }
 
@@ -112,7 +125,7 @@ std::optional<PassResult> result_from(const Pass& pass, std::string_view answer)
   const ByteView bits = std::as_bytes(std::span(answer));
   const TransformedRows rows{magnitudes, bits.first(bits.size() / 2), bits.last(bits.size() / 2)};
   if (std::ranges::all_of(rows.magnitudes, [](float sum) { return std::isfinite(sum); })) {
-    result.packed = packed_from(pass.chunks, rows, pass.order.seed);
+    result.packed = packed_from(pass.chunks, rows, pass.order.seed, magnified_by_chunk(pass));
   } else {
     result.squares = HUGE_VAL;
     result.packed = {pass.range.size(), std::vector<PackedChunk>(pass.chunks.size())};

@@ -27,7 +27,7 @@ enum class PassTarget : std::uint8_t { trial, fragment, cached };
 // For DevicePacker::pass. First come doubles: the target, its first value, the order's kind, the
 // numbers of means and of taken works, mean_pull, beyond, beyond_per_share and the DriftOrder. Then
 // the flips of each chunk that is to be packed, and the arrays of a RowsToUnpack for each mean,
-// each taken work, and the work under way.
+// each taken work, and the work under way. Last come those of the MagnifiedInRows to pack with.
 std::string pass_message(const Pass& pass, PassTarget target);
 
 // The answer has no lengths: the sum of squares, the SumsByTurn of the rest and of the change, and

@@ -15,6 +15,7 @@ namespace {
 // They give whole and short blocks, and tensors that span chunks.
 constexpr std::size_t trial_size = 3000;
 constexpr std::array<std::size_t, 3> trial_tensors{5, 700, 1999};
+constexpr std::array trial_magnified{Magnified{3, 97, 30, 2}, Magnified{90, 1, 20, 1}};
 // Sums may be taken in any order, but not in 16 bits or TF32.
 constexpr double error_of_sums = 2e-5;
 // Their last bits can round a block's scale the other way.
@@ -59,6 +60,7 @@ bool agrees_with_host(const DevicePacker& packer) {
 
   const Values zeros = std::vector<float>(trial_size);
   Pass plain{{0, trial_size}, chunks, {PassOrder::Kind::pack}, zeros, zeros};
+  plain.order.magnified = trial_magnified;
   const auto some_work = [&] {
     plain.order.seed = static_cast<std::uint32_t>(random.next());
     return pass_on_host(plain, memory).packed;

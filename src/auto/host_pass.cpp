@@ -64,7 +64,8 @@ class ChunkPasses {
     if (pass_.order.kind != PassOrder::Kind::pack) return;
     add_term(under_way_, stretches, pass_.under_way.at(chunk), -1);
     packer_.emplace(stretches, pass_.order.codec,
-                    pass_.order.seed + static_cast<std::uint32_t>(chunk));
+                    pass_.order.seed + static_cast<std::uint32_t>(chunk),
+                    pass_.magnified_in(pass_.chunks[chunk]));
   }
 
   void pass_over_bf16(std::span<const Stretch> bundle, std::span<std::uint16_t> halves) {

@@ -44,6 +44,10 @@ LocalWork LocalModel::settle_batches() {
 }
 
 std::size_t LocalModel::exchange(LocalWeights::Orders orders) {
+  // First, because the averaging side may run during the model's callback.
+  for (std::optional<PassOrder>& order : orders) {
+    if (order && order->kind == PassOrder::Kind::pack) order->magnified = moments_.sensitive();
+  }
   for (std::size_t i = 0; i < changes_.size(); ++i) {
     const OwnChange& change = changes_[i];
     if (change.is_discarded() || (!orders[i] && change.has_news())) orders[i] = PassOrder();

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "auto/sensitive_weights.hpp"
 #include "base/chunk_layout.hpp"
 #include "base/norms.hpp"
 #include "codec/codec.hpp"
@@ -87,15 +88,31 @@ void MomentSharing::exchange() {
   if (!model_.second_moments) return;
   const SecondMoments& moments = *model_.second_moments;
   if (const Values mean = std::exchange(mean_, {}); !mean.empty()) {
+    if (was_read_early_) read(moments);  // the model compares a mean with its latest read
     std::ranges::copy(mean, moments.summary.begin());
     moments.write();
   }
   if (!own_.empty() || !is_due()) return;
-  moments.read();
+  read(moments);
   if (model_.has_failed() || !is_due()) return;
-  if (!all_finite(moments.summary)) std::ranges::fill(moments.summary, 0.0F);
   own_ = std::vector<float>(moments.summary.begin(), moments.summary.end());
   own_scale_ = scale_of(own_);
+}
+
+void MomentSharing::read(const SecondMoments& moments) {
+  was_read_early_ = false;
+  moments.read();
+  if (!all_finite(moments.summary)) std::ranges::fill(moments.summary, 0.0F);
+  sensitive_ = sensitive_weights(moments);
+}
+
+std::span<const Magnified> MomentSharing::sensitive() {
+  const std::optional<SecondMoments>& moments = model_.second_moments;
+  if (!sensitive_ && moments && !moments->axes.empty()) {
+    read(*moments);
+    was_read_early_ = true;
+  }
+  return sensitive_ ? *sensitive_ : std::span<const Magnified>();
 }
 
 void MomentSharing::restart() {

@@ -11,8 +11,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
 
 #include "base/provenance.hpp"
+#include "codec/magnified.hpp"
 #include "moshpit/trained_model.hpp"
 
 namespace moshpit {
@@ -36,14 +40,19 @@ class MomentSharing {
   void exchange();
   // The optimizer has been reset.
   void restart();
+  // By the latest summary (sensitive_weights.hpp), and valid until the next exchange. It reads one
+  // if there has been none: the errors of the first averages would stay in the moments for long.
+  std::span<const Magnified> sensitive();
 
  private:
   bool is_due() const;
+  void read(const SecondMoments& moments);
   void take_mean(const Values& mean, const Tempo& group);
 
   const TrainedModel& model_;
   Values own_;
   Values mean_;
+  std::optional<std::vector<Magnified>> sensitive_;
   double own_scale_ = 0;  // of the latest summary; a listener may get a mean before the next one
   double emphasis_ = 1;
   double wanted_emphasis_ = 1;
@@ -52,6 +61,7 @@ class MomentSharing {
   std::size_t bytes_since_ = 0;  // of the means since then
   bool has_shared_ = false;
   bool is_asked_ = false;
+  bool was_read_early_ = false;  // the latest read went into no mean
 };
 
 }  // namespace moshpit

@@ -1,6 +1,7 @@
 #include "auto/moment_sharing.hpp"
 
 #include <gtest/gtest.h>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,22 @@ bool takes_a_mean_of(float times_its_own) {
 TEST(MomentSharing, APeerWithFarLargerGradientsDoesNotStallTheOthers) {
   EXPECT_TRUE(takes_a_mean_of(10));
   EXPECT_FALSE(takes_a_mean_of(1000));
+}
+
+TEST(MomentSharing, TheFirstPackKnowsTheSensitiveWeightsAndAListenerComparesWithAFreshRead) {
+  std::vector<float> summary{1, 1, 300};
+  std::string calls;
+  TrainedModel model;
+  model.second_moments = {summary, [&] { calls += 'r'; }, [&] { calls += 'w'; }, {{0, 3, 0, 3, 1}}};
+  MomentSharing sharing(model);
+  EXPECT_EQ(sharing.sensitive().size(), 1);
+  EXPECT_EQ(sharing.sensitive().size(), 1);
+  Review review;
+  review.provenance.tempo = Tempo{.costs = {.has_company = true}};
+  review.moments = std::vector<float>(3, 1);
+  sharing.step_ended(review);
+  sharing.exchange();
+  EXPECT_EQ(calls, "rrw");
 }
 
 // The scale of the moments and the emphasis, so many steps after a mean with a median of 1.

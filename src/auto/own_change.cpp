@@ -105,6 +105,7 @@ Pass OwnChange::begin_pass(const PassOrder& order) {
   pass.under_way = under_way_;
   pass.rounding_seed = roundings_.next();
   pass.drift = drift_order(order);
+  pass.order.magnified = magnified_near(order.magnified, range_.begin, range_.size());
   // A jump cannot be told from the means beside it, so those are taken plainly. The lead is added
   // apart from them, or each merge would cost the fleet its momentum.
   if (has_jumped_ || means_ == 0) {

@@ -36,6 +36,8 @@ struct PassOrder {
   std::uint32_t seed = 0;
   bool copies_weights = false;
   bool notes_zeros = false;  // before it applies the averages
+  // When it packs. Their places are those in all parameters.
+  std::span<const Magnified> magnified{};
 };
 
 // The chunks of a peer's work that are in a mean. The others are empty.
@@ -66,6 +68,9 @@ struct Pass {
     return drift_on_host != nullptr && (drift.is_kept || !drift_on_host->values.empty());
   }
   bool changes_weights() const { return overwrites || applies_means() || moves_drift(); }
+  std::vector<Magnified> magnified_in(const ChunkShape& chunk) const {
+    return magnified_in_chunk(order.magnified, range.begin + chunk.tensors.first, chunk.elements);
+  }
 };
 
 // Removes stretches of up to four blocks in all from the front, and returns them. A tensor of a few

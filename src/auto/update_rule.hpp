@@ -13,7 +13,8 @@
 //    would come a period late, after the optimizers had asked for it again.
 // 3. Packing rotates each block first, so one large value does not spoil its neighbours, and it
 //    keeps zeros, so what no peer has changed stays as it is (codec/packing.hpp).
-// 4. Peers share Adam's second moments now and then (moment_sharing.hpp).
+// 4. Peers share Adam's second moments now and then (moment_sharing.hpp). Weights whose moments
+//    stand out are rounded more finely (sensitive_weights.hpp).
 // 5. The lead makes up for a mean that is shorter than the fastest peer's change. It is sent with
 //    the next change, so it is Nesterov momentum that needs no memory. Where the local steps reach
 //    a minimum anyway they undo it, which keeps it stable where a higher learning rate is not.

@@ -46,8 +46,10 @@ RowBits repeated(ByteView bytes) {
   return bits;
 }
 
-void append_rows(std::span<const std::size_t> sizes, ByteView chunk, float factor,
-                 RowsToUnpack& rows) {
+// Returns the chunk's magnified values.
+std::vector<Magnified> append_rows(const ChunkShape& shape, ByteView chunk, float factor,
+                                   RowsToUnpack& rows) {
+  const std::vector<std::size_t> sizes = row_sizes_of(shape);
   const std::size_t first_row = rows.scales.size();
   rows.flips.push_back(flips_of(read_little_endian<std::uint32_t>(chunk)));
   chunk = chunk.subspan(sizeof(std::uint32_t));
@@ -67,6 +69,7 @@ void append_rows(std::span<const std::size_t> sizes, ByteView chunk, float facto
     }
     chunk = chunk.subspan(row_scale_size + padded / 8);
   }
+  auto magnified = take_magnified(chunk, shape.elements);
   for (std::size_t i = 0; i < sizes.size(); ++i) {
     const bool has_mask = !chunk.empty() && read_little_endian<std::uint16_t>(chunk) == i;
     if (!has_mask && sizes[i] == Rotation::block) continue;
@@ -75,10 +78,12 @@ void append_rows(std::span<const std::size_t> sizes, ByteView chunk, float facto
     rows.masked.push_back(static_cast<std::int64_t>(first_row + i));
     rows.zeros.push_back(with_padding_set(zeros, sizes[i], true));
   }
+  return std::move(magnified).value_or(std::vector<Magnified>());
 }
 
 PackedChunk chunk_from(std::span<const std::size_t> sizes, const TransformedRows& rows,
-                       std::size_t first_row, std::uint32_t seed) {
+                       std::size_t first_row, std::uint32_t seed,
+                       std::span<const Magnified> magnified) {
   Bytes bytes;
   append_little_endian(bytes, seed);
   std::size_t end = bytes.size();
@@ -97,6 +102,7 @@ PackedChunk chunk_from(std::span<const std::size_t> sizes, const TransformedRows
     append(masks, zeros);
   }
   bytes.resize(end);
+  append_magnified(magnified, bytes);
   append(bytes, masks);
   return {Codec::int1, SharedBytes(std::move(bytes))};
 }
@@ -112,6 +118,25 @@ RowBits flips_of(std::uint32_t seed) {
   return bits;
 }
 
+MagnifiedInRows magnified_in_rows(std::span<const ChunkShape> shapes,
+                                  const MagnifiedByChunk& magnified) {
+  MagnifiedInRows rows;
+  if (std::ranges::all_of(magnified, std::ranges::empty)) return rows;
+  std::size_t row_start = 0;
+  for (std::size_t i = 0; i < shapes.size(); ++i) {
+    Magnifier magnifier(magnified[i]);
+    for (const Stretch& one : stretches_of(shapes[i])) {
+      magnifier.go_to(one);
+      for (const auto& [place, factor] : magnifier.values()) {
+        rows.places.push_back(static_cast<std::int64_t>(row_start + place));
+        rows.factors.push_back(factor);
+      }
+      row_start += one.blocks() * Rotation::block;
+    }
+  }
+  return rows;
+}
+
 bool is_int1(const Packed& packed) {
   return std::ranges::all_of(packed.chunks, [](const PackedChunk& chunk) {
     return chunk.bytes.empty() || chunk.codec == Codec::int1;
@@ -124,23 +149,26 @@ RowsToUnpack rows_to_unpack(std::span<const ChunkShape> shapes, const Packed& pa
   const std::size_t usual_rows = packed.elements / Rotation::block + 2 * shapes.size();
   rows.scales.reserve(usual_rows);
   rows.negative.reserve(usual_rows);
+  MagnifiedByChunk magnified;
   for (std::size_t i = 0; i < shapes.size(); ++i) {
     const PackedChunk chunk = packed.chunks[i].bytes.empty()
                                   ? packed_zeros(shapes.subspan(i, 1), Codec::int1).chunks[0]
                                   : packed.chunks[i];
-    append_rows(row_sizes_of(shapes[i]), chunk.bytes.view(), factor, rows);
+    magnified.push_back(append_rows(shapes[i], chunk.bytes.view(), factor, rows));
   }
+  rows.magnified = magnified_in_rows(shapes, magnified);
   return rows;
 }
 
 Packed packed_from(std::span<const ChunkShape> shapes, const TransformedRows& rows,
-                   std::uint32_t seed) {
+                   std::uint32_t seed, const MagnifiedByChunk& magnified) {
   Packed packed;
   std::size_t first_row = 0;
   for (const ChunkShape& shape : shapes) {
     const std::vector<std::size_t> sizes = row_sizes_of(shape);
     packed.elements += shape.elements;
-    packed.chunks.push_back(chunk_from(sizes, rows, first_row, seed++));
+    packed.chunks.push_back(
+        chunk_from(sizes, rows, first_row, seed++, magnified[packed.chunks.size()]));
     first_row += sizes.size();
   }
   return packed;

@@ -36,6 +36,7 @@ struct PackedStretch {
   const Stretch& place;
   WeightedChunk values;
   ByteView masks;
+  std::span<const Magnifier::Value> magnified;
 };
 
 void unpack_any_stretch(const PackedStretch& packed, const Rotation& rotation,
@@ -51,6 +52,7 @@ void unpack_any_stretch(const PackedStretch& packed, const Rotation& rotation,
   rotation.inverse(rest);
   std::ranges::fill(values.subspan(out.size()), 0.0F);
   apply_masks(packed.place, packed.masks, values.data());
+  for (const Magnifier::Value& one : packed.magnified) values[one.place] /= one.factor;
   static constexpr StretchValues zeros{};
   with_wide_vectors([=, start = from.empty() ? zeros.data() : from.data()] {
     for (std::size_t i = 0; i < out.size(); ++i) out[i] = start[i] + factor * values[i];
@@ -62,7 +64,8 @@ void unpack_any_stretch(const PackedStretch& packed, const Rotation& rotation,
                                                   std::span<const float> from,
                                                   std::span<float> out) {
   const auto& [codec, encoded, weight] = packed.values;
-  if (quick_part(codec, packed.place) < out.size() || !packed.masks.empty()) {
+  if (quick_part(codec, packed.place) < out.size() || !packed.masks.empty() ||
+      !packed.magnified.empty()) {
     return unpack_any_stretch(packed, rotation, from, out);
   }
   rotation.inverse_of_int1(encoded.data(), static_cast<float>(weight),
@@ -77,14 +80,27 @@ std::size_t size_without_masks(std::span<const Stretch> stretches, Codec codec) 
   return size;
 }
 
-ChunkPacker::ChunkPacker(std::span<const Stretch> stretches, Codec codec, std::uint32_t seed)
+ChunkTail tail_of(std::span<const Stretch> stretches, Codec codec, ByteView chunk) {
+  ByteView rest = chunk.subspan(size_without_masks(stretches, codec));
+  if (rest.empty()) return {};
+  auto magnified = take_magnified(rest, stretches.back().first + stretches.back().size);
+  return {std::move(magnified).value_or(std::vector<Magnified>()), rest};
+}
+
+ChunkPacker::ChunkPacker(std::span<const Stretch> stretches, Codec codec, std::uint32_t seed,
+                         std::vector<Magnified> magnified)
     : rotation_(seed), codec_(codec) {
   MOSHPIT_ASSERT(has_scales(codec));
   append_little_endian(bytes_, seed);
   bytes_.resize(size_without_masks(stretches, codec));
+  append_magnified(magnified, bytes_);
+  magnifier_ = Magnifier(std::move(magnified));
 }
 
 bool ChunkPacker::add(const Stretch& stretch, std::span<const float> values, const float* source) {
+  StretchValues room;  // NOLINT(*-member-init): it is written before it is read
+  magnifier_.go_to(stretch);
+  values = magnifier_.magnify(values, room);
   const auto out = std::span(bytes_).subspan(end_, packed_size(codec_, stretch));
   const std::size_t quick = quick_part(codec_, stretch);
   const auto rest = rotation_.forward_to_int1(values.first(quick), out.data(), source)
@@ -103,6 +119,7 @@ double ChunkPacker::product_with_latest(std::span<const float> values) const {
     StretchValues room;  // NOLINT(*-member-init): it is written before it is read
     const std::span<float> rounded = std::span<float>(room).first(values.size());
     unpack_latest(1, {}, rounded);
+    for (const auto& [place, factor] : magnifier_.values()) rounded[place] *= factor;
     return quick_dot(values, rounded);
   }
   // With the scale of the least error, that is the squared length of the rounded blocks.
@@ -117,6 +134,8 @@ double ChunkPacker::product_with_latest(std::span<const float> values) const {
 // The codecs with more bits round to the nearest, which shortens nothing.
 void ChunkPacker::lengthen(std::span<const float> values) {
   if (!has_few_bits(codec_)) return;
+  StretchValues room;  // NOLINT(*-member-init): it is written before it is read
+  values = magnifier_.magnify(values, room);
   const double product = product_with_latest(values);
   const auto factor = static_cast<float>(product > 0 ? quick_dot(values, values) / product : 1);
   for (std::size_t at = begin_; at < end_; at += few_bits_size(codec_, few_bits_block)) {
@@ -128,22 +147,27 @@ void ChunkPacker::unpack_latest(double factor, std::span<const float> from,
                                 std::span<float> out) const {
   const ByteView all = bytes_;
   const WeightedChunk values{codec_, all.first(end_).subspan(begin_), factor};
-  unpack_stretch({latest_, values, all.subspan(masks_)}, rotation_, from, out);
+  unpack_stretch({latest_, values, all.subspan(masks_), magnifier_.values()}, rotation_, from, out);
 }
 
 PackedChunk ChunkPacker::finish() { return {codec_, SharedBytes(std::move(bytes_))}; }
 
 ChunkUnpacker::ChunkUnpacker(std::span<const Stretch> stretches, const WeightedChunk& chunk)
     : rotation_(read_little_endian<std::uint32_t>(chunk.encoded)),
-      rest_{chunk.codec, chunk.encoded.subspan(seed_size), chunk.weight},
-      masks_(chunk.encoded.subspan(size_without_masks(stretches, chunk.codec))) {}
+      rest_{chunk.codec, chunk.encoded.subspan(seed_size), chunk.weight} {
+  ChunkTail tail = tail_of(stretches, chunk.codec, chunk.encoded);
+  magnifier_ = Magnifier(std::move(tail.magnified));
+  masks_ = tail.masks;
+}
 
 void ChunkUnpacker::next(const Stretch& stretch, std::span<const float> from,
                          std::span<float> out) {
   const ByteView own = rest_.encoded.first(packed_size(rest_.codec, stretch));
   rest_.encoded = rest_.encoded.subspan(own.size());
   const ByteView masks = masks_.empty() ? masks_ : take_masks(stretch, masks_);
-  unpack_stretch({stretch, {rest_.codec, own, rest_.weight}, masks}, rotation_, from, out);
+  magnifier_.go_to(stretch);
+  unpack_stretch({stretch, {rest_.codec, own, rest_.weight}, masks, magnifier_.values()}, rotation_,
+                 from, out);
 }
 
 void add_term(std::vector<ChunkUnpacker>& terms, std::span<const Stretch> stretches,

@@ -6,8 +6,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include "base/packed.hpp"
+#include "codec/magnified.hpp"
 #include "codec/stretches.hpp"
 
 namespace moshpit {
@@ -16,10 +18,19 @@ inline constexpr std::size_t seed_size = sizeof(std::uint32_t);
 
 std::size_t size_without_masks(std::span<const Stretch> stretches, Codec codec);
 
+// What follows a chunk's values.
+struct ChunkTail {
+  std::vector<Magnified> magnified;
+  ByteView masks;
+};
+// Requires: is_packed().
+ChunkTail tail_of(std::span<const Stretch> stretches, Codec codec, ByteView chunk);
+
 class ChunkPacker {
  public:
-  // Requires: has_scales(codec).
-  ChunkPacker(std::span<const Stretch> stretches, Codec codec, std::uint32_t seed);
+  // Requires: has_scales(codec), and a list as magnified_in_chunk() returns it.
+  ChunkPacker(std::span<const Stretch> stretches, Codec codec, std::uint32_t seed,
+              std::vector<Magnified> magnified = {});
 
   // False, and to no effect, if a value is not finite.
   bool add(const Stretch& stretch, std::span<const float> values) {
@@ -39,6 +50,7 @@ class ChunkPacker {
   Rotation rotation_;
   Codec codec_;
   Bytes bytes_;
+  Magnifier magnifier_;
   // Of the latest stretch.
   Stretch latest_;
   std::size_t begin_ = seed_size;
@@ -57,6 +69,7 @@ class ChunkUnpacker {
  private:
   Rotation rotation_;
   WeightedChunk rest_;
+  Magnifier magnifier_;
   ByteView masks_;
 };
 

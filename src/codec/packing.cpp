@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 
 #include "base/assert.hpp"
 #include "base/chunk_layout.hpp"
 #include "base/codec_traits.hpp"
+#include "base/norms.hpp"
 #include "base/wide_vectors.hpp"
 #include "codec/chunk_packer.hpp"
 #include "codec/few_bits.hpp"
@@ -48,6 +50,20 @@ double scale_at(Codec codec, ByteView bytes) {
   return std::bit_cast<float>(read_little_endian<std::uint32_t>(bytes));
 }
 
+std::vector<Magnified> magnified_in_mean(std::span<const Stretch> stretches,
+                                         std::span<const WeightedChunk> chunks) {
+  std::vector<Magnified> chosen;
+  double heaviest = 0;
+  for (const WeightedChunk& chunk : chunks) {
+    if (chunk.weight <= heaviest) continue;
+    ChunkTail tail = tail_of(stretches, chunk.codec, chunk.encoded);
+    if (tail.magnified.empty()) continue;
+    chosen = std::move(tail.magnified);
+    heaviest = chunk.weight;
+  }
+  return chosen;
+}
+
 }  // namespace
 
 std::vector<ChunkShape> chunk_shapes(std::size_t elements, std::span<const std::size_t> starts) {
@@ -61,9 +77,9 @@ std::vector<ChunkShape> chunk_shapes(std::size_t elements, std::span<const std::
 }
 
 std::optional<PackedChunk> pack(ChunkTensors tensors, std::span<const float> values, Codec codec,
-                                std::uint32_t seed) {
+                                std::uint32_t seed, std::span<const Magnified> magnified) {
   const std::vector<Stretch> stretches = stretches_of({tensors, values.size()});
-  ChunkPacker packer(stretches, codec, seed);
+  ChunkPacker packer(stretches, codec, seed, magnified_in_chunk(magnified, 0, values.size()));
   for (const Stretch& one : stretches) {
     if (!packer.add(one, one.of(values))) return std::nullopt;
   }
@@ -84,7 +100,7 @@ bool is_packed(const ChunkShape& shape, Codec codec, ByteView bytes) {
   if (!has_scales(codec)) return false;
   const std::vector<Stretch> stretches = stretches_of(shape);
   const std::size_t least = size_without_masks(stretches, codec);
-  if (bytes.size() < least || (bytes.size() - least) % mask_size != 0) return false;
+  if (bytes.size() < least) return false;
   bytes = bytes.subspan(seed_size);
   std::size_t blocks = 0;
   for (const Stretch& one : stretches) {
@@ -93,6 +109,7 @@ bool is_packed(const ChunkShape& shape, Codec codec, ByteView bytes) {
     bytes = bytes.subspan(size);
     blocks += one.blocks();
   }
+  if (!take_magnified(bytes, shape.elements) || bytes.size() % mask_size != 0) return false;
   for (std::size_t next = 0; !bytes.empty(); bytes = bytes.subspan(mask_size)) {
     const std::size_t block = read_little_endian<std::uint16_t>(bytes);
     if (block < next || block >= blocks) return false;
@@ -103,10 +120,17 @@ bool is_packed(const ChunkShape& shape, Codec codec, ByteView bytes) {
 
 // The rotation of n values divides their squared norm by n.
 double packed_squares(const ChunkShape& shape, Codec codec, ByteView bytes) {
+  const std::vector<Stretch> stretches = stretches_of(shape);
+  if (!tail_of(stretches, codec, bytes).magnified.empty()) {
+    std::vector<float> values(shape.elements);
+    unpack(shape.tensors, {codec, bytes, 1}, {}, values);
+    const double norm = norm_of(values);
+    return std::isfinite(norm) ? norm * norm : HUGE_VAL;
+  }
   const ScaleLayout layout = scale_layout_of(codec);
   bytes = bytes.subspan(seed_size);
   double squares = 0;
-  for (const Stretch& one : stretches_of(shape)) {
+  for (const Stretch& one : stretches) {
     const std::size_t padded = one.padded();
     look_ahead(bytes.data());
     for (std::size_t first = 0, at = 0; first < padded;
@@ -139,7 +163,7 @@ PackedChunk reduce(const ChunkShape& shape, std::span<const WeightedChunk> chunk
   }
   if (how.residual != nullptr) how.residual->resize(shape.elements);
   const auto residuals = how.residual != nullptr ? std::span(*how.residual) : std::span<float>();
-  ChunkPacker packer(stretches, how.codec, how.seed);
+  ChunkPacker packer(stretches, how.codec, how.seed, magnified_in_mean(stretches, chunks));
   StretchValues room{};
   for (const Stretch& one : stretches) {
     const std::span<float> residual = one.of(residuals);

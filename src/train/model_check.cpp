@@ -46,6 +46,26 @@ std::optional<Error> check_attachments(const RunPlan& plan, const TrainedModel& 
                            model.attachments.size(), plan.attachments));
 }
 
+std::optional<Error> check_axes(const RunPlan& /*plan*/, const TrainedModel& model) {
+  if (!model.second_moments) return std::nullopt;
+  const auto lies_in = [](std::span<const float> all, std::size_t first, std::size_t count) {
+    return first <= all.size() && count <= all.size() - first;
+  };
+  for (const SecondMoments::Axis& axis : model.second_moments->axes) {
+    const bool is_even = axis.means > 0 && axis.elements % axis.means == 0 &&
+                         (axis.row_length == 1 || axis.row_length == axis.elements / axis.means);
+    if (is_even && lies_in(model.parameters, axis.first, axis.elements) &&
+        lies_in(model.second_moments->summary, axis.first_mean, axis.means)) {
+      continue;
+    }
+    return Error(ErrorCode::invalid_argument,
+                 "The axis of the second moments for the tensor at " + std::to_string(axis.first) +
+                     " does not fit: it must lie within the parameters and the summary, and have "
+                     "one mean for each row or column.");
+  }
+  return std::nullopt;
+}
+
 std::optional<Error> check_model(const RunPlan& plan, const TrainedModel& model) {
   if (!model.optimizer_step) {
     return Error(ErrorCode::invalid_argument,
@@ -128,7 +148,7 @@ Result<TrainedModel> fit_to_plan(const RunPlan& plan, TrainedModel model) {
   }
   if (model.fit_to_codec) model.guards_statistics |= model.fit_to_codec(codec_of_state(plan));
   if (plan.attachments == 0) model.attachments = {};
-  for (const auto check : {check_layout, check_model, check_attachments}) {
+  for (const auto check : {check_layout, check_model, check_axes, check_attachments}) {
     if (auto problem = check(plan, model)) return *std::move(problem);
   }
   if (auto problem = check_memory(plan, model.parameters.size(), machine_memory()))

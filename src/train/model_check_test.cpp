@@ -33,6 +33,22 @@ TEST(ModelCheck, FragmentsDoNotSplitMomentsThatAreAveraged) {
   }
 }
 
+TEST(ModelCheck, AnAxisOfTheSecondMomentsMustFit) {
+  TestModel model;
+  TrainedModel trained = model.trained();
+  const RunPlan plan = plan_for(trained, TrainingMode::automatic);
+  std::vector<float> summary(3);
+  const auto fits = [&](SecondMoments::Axis axis) {
+    trained.second_moments = {summary, [] {}, [] {}, {axis}};
+    return fit_to_plan(plan, trained).ok();
+  };
+  EXPECT_TRUE(fits({1, 4, 1, 2, 2}));
+  EXPECT_FALSE(fits({1, 4, 2, 2, 2}));
+  EXPECT_FALSE(fits({TestModel::size - 3, 4, 1, 2, 2}));
+  EXPECT_FALSE(fits({1, 4, 1, 2, 3}));
+  EXPECT_FALSE(fits({1, 4, 1, 0, 1}));
+}
+
 TEST(ModelCheck, AModelThatIsRearrangedKeepsTheCallersOptimizerStep) {
   TestModel model;
   const RunPlan plan = plan_for(model.trained(), TrainingMode::outer);

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from moshpit._state.device_drift import DriftOrder
-from moshpit._state.device_slab import LANES, ROW_BYTES, SlabShape
+from moshpit._state.device_slab import BLOCK, LANES, ROW_BYTES, SlabShape
 
 TRIAL, FRAGMENT, CACHED = range(3)  # as PassTarget
 APPLY, MEASURE, PACK = range(3)  # as PassOrder::Kind
@@ -26,11 +26,26 @@ def arrays_in(message: bytes) -> list[Array]:
     return arrays
 
 
+class Magnified:
+    """A MagnifiedInRows."""
+
+    def __init__(self, places: Array, factors: Array) -> None:
+        self._places, self._factors = places.view(np.int64), factors.view(np.float32)
+
+    def of(self, slab: SlabShape) -> list[Array]:
+        begin = slab.rows.start * BLOCK
+        first, last = self._places.searchsorted([begin, slab.rows.stop * BLOCK])
+        return [self._places[first:last] - begin, self._factors[first:last]]
+
+
 class Packed:
     """A RowsToUnpack."""
 
+    ARRAYS = 7
+
     def __init__(self, flips: Array, scales: Array, negative: Array, masked: Array,
-                 zeros: Array) -> None:
+                 zeros: Array, *magnified: Array) -> None:
+        self._magnified = Magnified(*magnified)
         self._flips, self._negative, self._zeros = (one.reshape(-1, ROW_BYTES)
                                                     for one in (flips, negative, zeros))
         self._scales, self._masked = scales.view(np.float32)[:, None], masked.view(np.int64)
@@ -38,18 +53,20 @@ class Packed:
     def of(self, slab: SlabShape) -> list[Array]:
         first, last = self._masked.searchsorted([slab.rows.start, slab.rows.stop])
         return [self._flips[slab.chunks], self._scales[slab.rows], self._negative[slab.rows],
-                self._masked[first:last] - slab.rows.start, self._zeros[first:last]]
+                self._masked[first:last] - slab.rows.start, self._zeros[first:last],
+                *self._magnified.of(slab)]
 
 
 class PassMessage:
     def __init__(self, message: bytes) -> None:
-        numbers, flips, *arrays = arrays_in(message)
+        numbers, flips, *arrays, places, by_place = arrays_in(message)
         target, begin, kind, means, taken, *factors = numbers.view(np.float64).tolist()
         self.target, self.begin, self.kind = int(target), int(begin), int(kind)
         self.mean_pull, self.beyond, self.beyond_per_share = factors[:3]
         self.drift = DriftOrder(*factors[3:])
         self.flips = flips.reshape(-1, ROW_BYTES)
-        given = (Packed(*arrays[i:i + 5]) for i in range(0, len(arrays), 5))
+        self.magnified = Magnified(places, by_place)
+        given = (Packed(*arrays[i:i + Packed.ARRAYS]) for i in range(0, len(arrays), Packed.ARRAYS))
         self.means = [next(given) for _ in range(int(means))]
         self.taken = [next(given) for _ in range(int(taken))]
         self.under_way = list(given)

@@ -21,6 +21,8 @@ class PackedRows(NamedTuple):
     negative: Tensor
     masked: Tensor
     zeros: Tensor
+    magnified: Tensor
+    factors: Tensor
 
 
 class Constants:
@@ -66,6 +68,8 @@ class RowKernels:
                                                                      packed.zeros.int())
             torch.index_select(constants.bits_of_byte, 0, self._mask_bytes, out=self._zero_octets)
             values.masked_fill_(self._is_zero, 0)
+        if len(packed.magnified):
+            scale_at(values, packed.magnified, packed.factors.reciprocal())
         return values
 
     def pack(self, values: Tensor, flips: Tensor) -> tuple[Tensor, Tensor]:
@@ -87,6 +91,11 @@ class RowKernels:
     def _of_each_row(self, flips: Tensor) -> Tensor:
         signs = self._constants.signs_of_byte.index_select(0, flips.view(-1).int()).view(-1, BLOCK)
         return torch.index_select(signs, 0, self._slab.chunk_of_row, out=self._first)
+
+
+def scale_at(matrix: Tensor, places: Tensor, factors: Tensor) -> None:
+    flat = matrix.view(-1)
+    flat.index_copy_(0, places, flat.index_select(0, places).mul_(factors))
 
 
 def _stage(source: Tensor, target: Tensor) -> tuple[Tensor, Tensor, Tensor]:

@@ -5,9 +5,9 @@ lack a class then become full steps, and outvote the one peer that has the class
 moments the gradients keep their proportions.
 
 The summary has every value of a scalar or a vector. Of any other tensor, viewed as
-[shape[0], rest], it has the mean of each row, and then of each column if there are several rows.
-That costs a fraction of a percent of a real model's size. The values are bias-corrected, because
-peers have made different numbers of steps.
+[shape[0], rest], it has the mean of each row, and then of each column, unless the tensor has
+one row and over two dimensions. That costs a fraction of a percent of a real model's size. The
+values are bias-corrected, because peers have made different numbers of steps.
 
 A peer scales its rows and columns to the mean. Scaling keeps the proportions within a row, which
 can span many orders of magnitude.
@@ -45,11 +45,13 @@ class SecondMoments:
     def __init__(self, optimizer: WrappedOptimizer, bus: Bus, entries: Iterable[Entry],
                  trained: dict[str, Tensor]) -> None:
         self._optimizer, self._bus = optimizer, bus
-        lengths = _affordable_lengths(list(entries))
+        entries = list(entries)
+        lengths = _affordable_lengths(entries)
         if not any(self._has_moments(name, trained[name], group)
                    for name, group in self._groups(trained).items()):
             lengths = {}
         self.array = np.zeros(sum(lengths.values()), np.float32)
+        self.axes = list(_axes_of(entries, lengths))
         self.flat = torch.from_numpy(self.array)
         self._places = dict(zip(lengths, self.flat.split_with_sizes(list(lengths.values()))))
         self._given: dict[str, Tensor] = {}  # the latest read, until its mean is written
@@ -127,7 +129,7 @@ class _Moment(NamedTuple):
             columns = block.sum(0) if columns is None else columns.add_(block.sum(0))
         if len(rows) < count:
             parts = [parts[0].new_zeros(rows.start), *parts, parts[0].new_zeros(count - rows.stop)]
-        if columns is not None and count > 1:
+        if columns is not None and _columns_of(self.values.shape):
             parts.append(columns.reshape(-1).div_(count))
         summary = torch.cat(parts).div_(self._correction(1))
         return summary if own_rows(self.values) is None else sum_of_shards(self.values, summary)
@@ -246,9 +248,25 @@ def _affordable_lengths(entries: list[Entry]) -> dict[str, int]:
 
 
 def _length_of(shape: tuple[int, ...]) -> int:
-    if len(shape) < 2:
-        return math.prod(shape)
-    return shape[0] + (math.prod(shape[1:]) if shape[0] > 1 else 0)
+    return math.prod(shape[:1]) + _columns_of(shape)
+
+
+def _columns_of(shape: tuple[int, ...]) -> int:
+    """Returns how many columns have a mean. In a shape like [1, 197, 768] each value is one."""
+    return math.prod(shape[1:]) if len(shape) == 2 or (len(shape) > 2 and shape[0] > 1) else 0
+
+
+def _axes_of(entries: list[Entry], lengths: dict[str, int]) -> Iterator[tuple[int, ...]]:
+    """Yields the fields of each SecondMoments::Axis (trained_model.hpp)."""
+    first = first_mean = 0
+    for entry in entries:
+        if entry.name in lengths and entry.dtype == "real" and entry.length:
+            rows = math.prod(entry.shape[:1])
+            yield first, entry.length, first_mean, rows, entry.length // rows
+            if columns := _columns_of(entry.shape):
+                yield first, entry.length, first_mean + rows, columns, 1
+        first += entry.length
+        first_mean += lengths.get(entry.name, 0)
 
 
 def _key_of(group: dict[str, Any]) -> Optional[str]:

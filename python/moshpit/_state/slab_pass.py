@@ -8,8 +8,8 @@ from torch import Tensor
 
 from moshpit._state.bus import Bus
 from moshpit._state.device_drift import DeviceDrift
-from moshpit._state.device_messages import APPLY, PACK, WORD, Array, PassMessage
-from moshpit._state.device_rows import Constants, PackedRows, RowKernels
+from moshpit._state.device_messages import APPLY, PACK, WORD, Array, Packed, PassMessage
+from moshpit._state.device_rows import Constants, PackedRows, RowKernels, scale_at
 from moshpit._state.device_slab import LANES, Slab, SlabShape
 
 
@@ -19,9 +19,10 @@ class SlabPass:
         self._order = order
         works = (order.means, order.taken, order.under_way)
         arrays = [one for kind in works for packed in kind for one in packed.of(shape)]
-        codes, self._flips, *rest = _uploaded([shape.codes, order.flips[shape.chunks], *arrays],
-                                              room.device, bus)
-        given = (PackedRows(*rest[i:i + 5]) for i in range(0, len(rest), 5))
+        codes, self._flips, self._places, self._factors, *rest = _uploaded(
+            [shape.codes, order.flips[shape.chunks], *order.magnified.of(shape), *arrays],
+            room.device, bus)
+        given = (PackedRows(*rest[i:i + Packed.ARRAYS]) for i in range(0, len(rest), Packed.ARRAYS))
         self._means, self._taken, self._under_way = ([next(given) for _ in one] for one in works)
         self.slab = Slab(shape, codes, room)
         self._kernels = RowKernels(constants, self.slab)
@@ -55,6 +56,8 @@ class SlabPass:
             return None
         for work in self._under_way:
             change.add_(kernels.unpacked(work))
+        if len(self._places):
+            scale_at(change, self._places, self._factors)
         return kernels.pack(change, self._flips)
 
     def _move(self, moved: Tensor, anchor: Optional[Tensor], drift: Optional[DeviceDrift],
