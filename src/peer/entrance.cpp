@@ -19,6 +19,8 @@ using namespace std::chrono_literals;
 // Of several members that an invite names the next one is asked after so long at the latest.
 constexpr Duration head_start = 500ms;
 
+constexpr int dials_of_an_address = 3;
+
 // Whoever comes back and finds nobody looks again, and at who has connected meanwhile.
 constexpr Duration before_trying_again = 1s;
 // Where somebody of another run answers, and so the network is up, the others of its own have so
@@ -153,13 +155,19 @@ Task<> Entrance::knock(WayIn way, Answers& answers) {
   answers.put(std::move(answer));
 }
 
+// The member may be dialling a former process at this peer's address. It closes that link when it
+// sees who answers, and this peer may have asked on it.
 Entrance::WayIn Entrance::dial(Address address, const Application& application, Time deadline) {
-  auto member = co_await network_.connect_to(address, deadline);
-  if (!member) co_return member.error();
-  // It let this peer in, whatever it knows of its own address.
-  if (member->addresses.empty()) member->addresses = {std::move(address)};
-  auto answer = co_await ask(*std::move(member), application, deadline);
-  co_return answer;
+  for (int attempt = 1;; ++attempt) {
+    auto member = co_await network_.connect_to(address, deadline);
+    if (!member) co_return member.error();
+    // It let this peer in, whatever it knows of its own address.
+    if (member->addresses.empty()) member->addresses = {address};
+    auto answer = co_await ask(*member, application, deadline);
+    const bool was_cut_off = !answer && answer.error().code() == ErrorCode::unreachable &&
+                             !network_.connected(member->id);
+    if (!was_cut_off || attempt == dials_of_an_address) co_return answer;
+  }
 }
 
 Entrance::WayIn Entrance::ask(Contact member, const Application& application, Time deadline) {
