@@ -84,6 +84,7 @@ class LocalWork {
     const auto loss = batches_.compute([this](const StepReport& report) { step_settled(report); });
     if (!loss) return;
     note_loss(*loss);
+    wait_while_paused();  // or the Trainer would wait, without a word
     const auto applied = trainer_.after_batch(batches_.size());
     teller_.tell_rounds();
     tell_warnings();
