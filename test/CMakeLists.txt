@@ -6,6 +6,10 @@ moshpit_test(coroutine_hazard_test SOURCES coroutine_hazard/coroutine_hazard_tes
 
 moshpit_test(auto_threads_test SOURCES threads/auto_threads_test.cpp LINKS moshpit_train)
 
+if(TARGET moshpit_web)
+  moshpit_test(status_test SOURCES status/status_test.cpp LINKS moshpit_web moshpit_training_trials)
+endif()
+
 # Stands between the peers of wide_area/wide_area.py, which needs root and is no test.
 add_executable(wide_area_router wide_area/router.cpp)
 target_link_libraries(wide_area_router PRIVATE moshpit_base)

@@ -1,6 +1,7 @@
 #include "web/diagnosis.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <fmt/format.h>
 #include <set>
@@ -158,12 +159,29 @@ void compare_replicas(const Grid& grid, const Members& members, Diagnosis& diagn
   }
 }
 
-void report_stall(Diagnosis& diagnosis) {
-  if (!diagnosis.facts.is_stalled) return;
+bool is_overdue(const MemberStatus& member) { return member.health.work_overdue.has_value(); }
+
+void report_overdue_work(const Members& members, Diagnosis& diagnosis) {
+  Duration least = Duration::max();
+  for (const MemberStatus& one : members)
+    least = std::min(least, one.health.work_overdue.value_or(least));
+  const std::string labels = labels_of(members, is_overdue);
+  if (labels.empty()) return;
+  diagnosis.findings.push_back(
+      {diagnosis.facts.is_stalled ? "stalled" : "overdue",
+       fmt::format("No work from {} has reached the model for {:.0f} s. Unless the script "
+                   "is validating or saving, check the log there.",
+                   labels, seconds(least))});
+}
+
+void report_stall(const Members& members, Diagnosis& diagnosis) {
+  if (diagnosis.state == RunCondition::training) report_overdue_work(members, diagnosis);
+  if (diagnosis.state != RunCondition::stalled) return;
   if (diagnosis.replicas_agree == true) diagnosis.replicas_agree.reset();
+  if (std::ranges::all_of(members, is_overdue)) return report_overdue_work(members, diagnosis);
   diagnosis.findings.push_back(
       {"stalled", fmt::format("No two machines have averaged for {:.0f} s. What they have trained "
-                              "since is in no common model yet, and goodput still counts it.",
+                              "since is in no common model yet.",
                               diagnosis.facts.average_age.value_or(0))});
 }
 
@@ -310,7 +328,64 @@ std::string what_the_run_waits_for(const RunPlan& plan, const Members& members,
                      : "nothing";
 }
 
+// Two that have lost each other are both alive, so only the word of the others counts.
+std::set<PeerId> lost_among(const Members& members) {
+  Members witnesses = members;
+  std::erase_if(witnesses,
+                [&](const MemberStatus& one) { return lost_in(one, members).has_value(); });
+  std::set<PeerId> lost;
+  for (const MemberStatus& member : members) {
+    if (lost_in(member, witnesses)) lost.insert(member.id);
+  }
+  return lost;
+}
+
+RunCondition condition_of(const Members& members, const FleetFacts& facts,
+                          const OwnerStatus& owner) {
+  if (owner.is_stopped) return RunCondition::stopped;
+  if (owner.is_paused) return RunCondition::paused;
+  if (facts.is_stalled) return RunCondition::stalled;
+  const auto has_begun = [](const MemberStatus& one) {
+    return one.local_steps > 0 || one.step > 0;
+  };
+  return std::ranges::any_of(members, has_begun) ? RunCondition::training : RunCondition::waiting;
+}
+
+// The period and the codec are as the member that is furthest knows them.
+void add_progress(const RunPlan& plan, const Members& members, Diagnosis& diagnosis) {
+  std::uint64_t most_sent = 0;
+  for (const MemberStatus& member : members) {
+    diagnosis.time_use += time_use_of(member, diagnosis);
+    if (!member.health.cadence) continue;
+    most_sent = std::max(most_sent, member.health.cadence->bytes_per_second);
+    if (member.health.position < diagnosis.position) continue;
+    diagnosis.cadence = member.health.cadence;
+    diagnosis.position = member.health.position;
+    diagnosis.last_position = plan.samples > 0 ? 0 : last_position(plan);
+  }
+  if (diagnosis.cadence) diagnosis.cadence->bytes_per_second = most_sent;
+}
+
 }  // namespace
+
+TimeUse time_use_of(const MemberStatus& member, const Diagnosis& diagnosis) {
+  const PeerHealth& health = member.health;
+  TimeUse use = health.time_use;
+  if (diagnosis.state != RunCondition::stalled || health.work_overdue) return use;
+  double& training = use.seconds[TimeUse::training];
+  const double alone = std::min(training, seconds(health.average_age.value_or(Duration::max())));
+  training -= alone;
+  use.seconds[TimeUse::waiting] += alone;
+  return use;
+}
+
+const char* activity_of(const MemberStatus& member, const Diagnosis& diagnosis) {
+  constexpr std::array names{"training", "averaging", "downloading", "finishing", "following"};
+  if (diagnosis.lost.contains(member.id)) return "lost";
+  const Activity activity = member.health.activity;
+  if (diagnosis.state == RunCondition::paused && activity != Activity::downloading) return "paused";
+  return names.at(static_cast<std::size_t>(activity));
+}
 
 std::string NamedPeer::label() const {
   return name.empty() ? id.brief() : name + " (" + id.brief() + ")";
@@ -338,28 +413,23 @@ std::optional<std::uint64_t> lost_in(const MemberStatus& member,
 }
 
 Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,
-                   const std::vector<MemberStatus>& helpers) {
+                   const std::vector<MemberStatus>& helpers, const OwnerStatus& owner) {
   Diagnosis diagnosis;
+  diagnosis.lost = lost_among(members);
+  Members working = members;
+  std::erase_if(working, [&](const MemberStatus& one) { return diagnosis.lost.contains(one.id); });
   diagnosis.rounds = recent_rounds_of(members);
   diagnosis.delays = delays_of(members);
   diagnosis.broken_paths = broken_paths_among(members, helpers);
   diagnosis.paths = paths_among(members);
-  diagnosis.facts = facts_of(members);
+  diagnosis.facts = facts_of(working, owner.is_paused);
+  diagnosis.state = condition_of(working, diagnosis.facts, owner);
   diagnosis.checkpoint = newest_checkpoint_of(members);
-  for (const MemberStatus& member : members) {
-    diagnosis.time_use += member.health.time_use;
-    if (!member.health.cadence || member.health.position < diagnosis.position) continue;
-    diagnosis.cadence = member.health.cadence;
-    diagnosis.position = member.health.position;
-    diagnosis.last_position = plan.samples > 0 ? 0 : last_position(plan);
-  }
+  add_progress(plan, working, diagnosis);
   report_broken_paths(diagnosis);
   report_incomplete_rounds(members, diagnosis);
   compare_replicas(grid, members, diagnosis);
-  const bool is_paused =
-      std::ranges::any_of(members, [](const MemberStatus& one) { return one.health.is_paused; });
-  if (is_paused) diagnosis.facts.is_stalled = false;
-  report_stall(diagnosis);
+  report_stall(working, diagnosis);
   for (const auto& findings : {findings_on_setups(members), findings_on_losses(members)}) {
     diagnosis.findings.insert(diagnosis.findings.end(), findings.begin(), findings.end());
   }
@@ -367,8 +437,8 @@ Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<Memb
   const MemberStatus* slow = slow_member(members, diagnosis);
   if (slow)
     diagnosis.findings.push_back(finding_on_slow(*slow, diagnosis.delays.at(slow->id), members));
-  diagnosis.waiting_for = is_paused ? "its owner, who has paused it"
-                                    : what_the_run_waits_for(plan, members, slow, diagnosis);
+  diagnosis.waiting_for = owner.is_paused ? "its owner, who has paused it"
+                                          : what_the_run_waits_for(plan, members, slow, diagnosis);
   return diagnosis;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,8 @@ struct RunFinding {
   std::string sentence;
 };
 
+enum class RunCondition : std::uint8_t { waiting, training, stalled, paused, stopped };
+
 struct Diagnosis {
   std::string waiting_for;           // completes "The run waits for"
   std::optional<RoundMeans> rounds;  // the recent ones of all members
@@ -72,11 +75,17 @@ struct Diagnosis {
   TimeUse time_use{};  // of all members together
   std::vector<PairPath> paths{};
   FleetFacts facts{};
+  RunCondition state = RunCondition::waiting;  // for its first steps
+  std::set<PeerId> lost{};  // their records have yet to expire, and count for nothing
 };
 
 Diagnosis diagnose(const RunPlan& plan, const Grid& grid, const std::vector<MemberStatus>& members,
-                   const std::vector<MemberStatus>& helpers);
+                   const std::vector<MemberStatus>& helpers, const OwnerStatus& owner = {});
 
+// In a stall, what a machine has trained by itself counts as waiting, although it cannot know that.
+TimeUse time_use_of(const MemberStatus& member, const Diagnosis& diagnosis);
+// The member's Activity, or "lost" or "paused".
+const char* activity_of(const MemberStatus& member, const Diagnosis& diagnosis);
 NamedPeer named(const MemberStatus& member);
 // Nothing without rounds.
 std::optional<RoundMeans> means_of(const RoundTotals& totals);

@@ -64,6 +64,9 @@ nlohmann::json json_of_goodput(const TimeUse& use) {
 
 void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
                     const std::vector<MemberStatus>& helpers) {
+  run["state"] = name_of(diagnosis.state);
+  run["samples_per_second"] = number_or_null(diagnosis.facts.samples_per_second);
+  run["bytes_per_second"] = diagnosis.facts.bytes_per_second;
   run["waiting_for"] = diagnosis.waiting_for;
   run["auto"] = json_of_auto(diagnosis);
   run["goodput"] = json_of_goodput(diagnosis.time_use);
@@ -100,9 +103,11 @@ void add_member_health(nlohmann::json& object, const MemberStatus& member,
   const PeerHealth& health = member.health;
   const Delay& delay = diagnosis.delays.at(member.id);
   object["name"] = health.name;
-  object["activity"] = activity_name(health.activity);
+  object["member"] = health.member;
+  object["contributed_samples"] = health.merged_samples;
+  object["activity"] = activity_of(member, diagnosis);
   object["waiting_for"] = health.waiting_for;
-  object["goodput"] = json_of_goodput(health.time_use);
+  object["goodput"] = json_of_goodput(time_use_of(member, diagnosis));
   object["rounds"] = json_of_rounds(means_of(health.recent));
   object["delay"] = {{"arrival", delay.arrival}, {"transfer", delay.transfer}};
   object["site"] = health.site;
@@ -114,9 +119,22 @@ void add_member_health(nlohmann::json& object, const MemberStatus& member,
   object["bytes_received"] = health.bytes_received;
 }
 
-const char* activity_name(Activity activity) {
-  constexpr std::array names{"training", "averaging", "downloading", "finishing", "following"};
-  return names.at(static_cast<std::size_t>(activity));
+const char* name_of(RunCondition state) {
+  constexpr std::array names{"waiting", "training", "stalled", "paused", "stopped"};
+  return names.at(static_cast<std::size_t>(state));
+}
+
+nlohmann::json json_of_contributors(const std::vector<Contributor>& contributors) {
+  double all = 0;
+  for (const Contributor& one : contributors) all += one.samples;
+  nlohmann::json list = nlohmann::json::array();
+  for (const Contributor& one : contributors) {
+    list.push_back({{"name", one.name},
+                    {"machines", one.machines},
+                    {"samples", one.samples},
+                    {"share", one.samples / all}});
+  }
+  return list;
 }
 
 }  // namespace moshpit

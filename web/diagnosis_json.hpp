@@ -4,6 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
+#include "web/contributions.hpp"
 #include "web/diagnosis.hpp"
 
 namespace moshpit {
@@ -14,6 +15,7 @@ void add_run_health(nlohmann::json& run, const Diagnosis& diagnosis,
 void add_member_health(nlohmann::json& object, const MemberStatus& member,
                        const Diagnosis& diagnosis);
 
-const char* activity_name(Activity activity);
+const char* name_of(RunCondition state);
+nlohmann::json json_of_contributors(const std::vector<Contributor>& contributors);
 
 }  // namespace moshpit

@@ -75,6 +75,29 @@ TEST_F(DiagnosisTest, ReplicasDoNotAgreeWhileNobodyAverages) {
   EXPECT_NE(metrics().find("moshpit_average_age_seconds 78\n"), std::string::npos);
 }
 
+TEST_F(DiagnosisTest, WorkThatIsOverdueIsNamedAndAtAllPeersIsAStall) {
+  a.average_age = b.average_age = c.average_age = 1s;
+  b.work_overdue = 40s;
+  EXPECT_TRUE(
+      findings().starts_with("overdue: No work from b (62000000) has reached the model for 40 s."));
+  a.work_overdue = c.work_overdue = 40s;
+  EXPECT_EQ(diagnosis().state, RunCondition::stalled);
+  EXPECT_TRUE(findings().starts_with("stalled: No work from a"));
+}
+
+TEST_F(DiagnosisTest, NewcomersDoNotMakeALonePeersPastAStall) {
+  a.cadence = Cadence{1s, 400ms};
+  a.average_age = 1h;
+  EXPECT_EQ(diagnosis().state, RunCondition::training);
+}
+
+TEST_F(DiagnosisTest, PeersThatHaveLostEachOtherAreAlive) {
+  members[0].lost = {{members[1].id, 30, LossReason::silent}};
+  EXPECT_STREQ(activity_of(members[1], diagnosis()), "lost");
+  members[1].lost = {{members[0].id, 30, LossReason::silent}};
+  EXPECT_TRUE(diagnosis().lost.empty());
+}
+
 TEST_F(DiagnosisTest, GoodputNamesTheLargestLoss) {
   a.time_use.seconds = {90, 6, 4};
   b.time_use.seconds = {80, 0, 20};

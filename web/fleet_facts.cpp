@@ -23,7 +23,7 @@ bool has_stalled(const PeerHealth& health) {
 
 }  // namespace
 
-FleetFacts facts_of(const std::vector<MemberStatus>& members) {
+FleetFacts facts_of(const std::vector<MemberStatus>& members, bool is_paused) {
   FleetFacts facts;
   const PeerHealth* freshest = nullptr;
   double samples = 0;
@@ -32,15 +32,32 @@ FleetFacts facts_of(const std::vector<MemberStatus>& members) {
     const PeerHealth& health = member.health;
     samples += health.merged_samples_per_second;
     of_fastest = std::max(of_fastest, health.merged_samples_per_second);
+    facts.bytes_per_second += health.sent_bytes_per_second;
     facts.samples = std::max(facts.samples, health.samples);
     if (!health.site.empty()) facts.sites[health.site].push_back(member.id);
     if (health.average_age && (freshest == nullptr || health.average_age < freshest->average_age))
       freshest = &health;
   }
-  if (of_fastest > 0) facts.throughput = samples / of_fastest;
   if (freshest != nullptr) {
     facts.average_age = seconds(freshest->average_age.value_or(Duration{0}));
-    facts.is_stalled = members.size() > 1 && has_stalled(*freshest);
+    const auto is_overdue = [](const MemberStatus& one) {
+      return one.health.work_overdue.has_value();
+    };
+    // Records from before the owner continued the run still say that it is paused.
+    const auto was_paused = [](const MemberStatus& one) { return one.health.is_paused; };
+    // A newcomer that has yet to average shows no stall of a peer that was alone.
+    const auto has_averaged = [](const MemberStatus& one) {
+      return one.health.average_age.has_value();
+    };
+    facts.is_stalled = std::ranges::count_if(members, has_averaged) > 1 && !is_paused &&
+                       std::ranges::none_of(members, was_paused) &&
+                       (has_stalled(*freshest) || std::ranges::all_of(members, is_overdue));
+  }
+  const auto has_merged = [](const MemberStatus& one) { return one.health.merged_samples > 0; };
+  if (of_fastest > 0 || std::ranges::any_of(members, has_merged)) {
+    if (facts.is_stalled || is_paused) samples = 0;
+    facts.samples_per_second = samples;
+    facts.throughput = samples > 0 ? samples / of_fastest : 0;
   }
   for (const MemberStatus& member : members) {
     if (samples > 0)

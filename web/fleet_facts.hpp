@@ -16,6 +16,8 @@ struct FleetFacts {
   bool is_stalled = false;
   // Of the samples that have recently reached the model. Empty outside auto mode.
   std::map<PeerId, double> work_shares;
+  std::optional<double> samples_per_second;  // their sum; 0 in a stall or a pause
+  double bytes_per_second = 0;               // that all members send
   // Those samples over the fastest member's, as in moshpit/throughput.hpp.
   std::optional<double> throughput;
   double samples = 0;                                // that all peers together have trained on
@@ -26,6 +28,7 @@ struct FleetFacts {
   std::string sites_in_words() const;
 };
 
-FleetFacts facts_of(const std::vector<MemberStatus>& members);
+// `members`: those that have not been lost.
+FleetFacts facts_of(const std::vector<MemberStatus>& members, bool is_paused);
 
 }  // namespace moshpit

@@ -101,7 +101,8 @@ class LivePage::Server {
   std::chrono::milliseconds look() {
     const auto members = peer_.members();
     const auto helpers = peer_.helpers();
-    view_.look(members, peer_.snapshot().grid, peer_.newest_step(), now(), helpers);
+    view_.look(members, peer_.snapshot().grid, peer_.newest_step(), now(), helpers,
+               peer_.owner_status());
     std::string run =
         view_.as_json().dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     std::string metrics = view_.as_metrics();

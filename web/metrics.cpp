@@ -135,7 +135,9 @@ void expose_facts(Exposition& out, const std::vector<MemberStatus>& all, const F
   }
 }
 
-void expose_goodput(Exposition& out, const std::vector<MemberStatus>& all, const TimeUse& of_run) {
+void expose_goodput(Exposition& out, const std::vector<MemberStatus>& all,
+                    const Diagnosis& diagnosis) {
+  const TimeUse& of_run = diagnosis.time_use;
   const auto share = [](const TimeUse& use, std::size_t kind) {
     return use.total() > 0 ? std::optional(use.share(static_cast<TimeUse::Kind>(kind)))
                            : std::nullopt;
@@ -150,10 +152,12 @@ void expose_goodput(Exposition& out, const std::vector<MemberStatus>& all, const
   out.begin("lost_time_ratio", "The rest of their time, by cause.");
   sample_losses("", of_run);
   out.each(all, "peer_goodput_ratio", "Share of the peer's time that went into work that was kept.",
-           [&](const MemberStatus& one) { return share(one.health.time_use, TimeUse::training); });
+           [&](const MemberStatus& one) {
+             return share(time_use_of(one, diagnosis), TimeUse::training);
+           });
   out.begin("peer_lost_time_ratio", "The rest of the peer's time, by cause.");
   for (const MemberStatus& one : all)
-    sample_losses(peer_labels(named(one)) + ",", one.health.time_use);
+    sample_losses(peer_labels(named(one)) + ",", time_use_of(one, diagnosis));
 }
 
 void expose_traffic(Exposition& out, const std::vector<MemberStatus>& all,
@@ -179,7 +183,7 @@ std::string metrics_text(const RunPlan& plan, std::uint64_t step,
   expose_diagnosis(out, diagnosis);
   expose_members(out, members, diagnosis);
   expose_facts(out, members, diagnosis.facts);
-  expose_goodput(out, members, diagnosis.time_use);
+  expose_goodput(out, members, diagnosis);
   expose_traffic(out, members, "peer");
   expose_traffic(out, helpers, "helper");
   return out.take();

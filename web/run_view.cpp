@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cmath>
 #include <fmt/format.h>
 
 #include "base/mode_name.hpp"
@@ -25,9 +24,7 @@ constexpr std::chrono::minutes longest_standstill = 10min;
 // A record may be late once; whoever is missing twice has left, or its record has run out.
 constexpr int looks_until_gone = 2;
 
-// As many as a curve has points on a screen.
-constexpr std::size_t most_moments = 600;
-constexpr std::size_t most_events = 100;
+constexpr std::size_t most_events = 1000;
 // More than all members of a large run tell of at a time.
 constexpr std::size_t most_losses = 16'384;
 
@@ -40,7 +37,8 @@ std::string_view how(LossReason reason) {
 }  // namespace
 
 void RunView::look(const std::vector<MemberStatus>& members, const Grid& grid,
-                   std::uint64_t newest_step, Time now, const std::vector<MemberStatus>& helpers) {
+                   std::uint64_t newest_step, Time now, const std::vector<MemberStatus>& helpers,
+                   const OwnerStatus& owner) {
   if (!began_) began_ = now;
   second_ = seconds(now - *began_);
   grid_ = grid;
@@ -53,11 +51,12 @@ void RunView::look(const std::vector<MemberStatus>& members, const Grid& grid,
     update(status, now);
   }
   hear_of_losses(members);
+  hear_of_order(owner);
   look_for_the_quiet(now);
   helpers_ = helpers;
   forget_those_gone(there);
-  keep_moment();
-  diagnosis_ = diagnose(plan_, grid_, statuses(), helpers_);
+  diagnosis_ = diagnose(plan_, grid_, statuses(), helpers_, owner);
+  keep_figures();
   clock_.reached(steps_done(), now);
 }
 
@@ -129,48 +128,50 @@ void RunView::forget_those_gone(const std::set<PeerId>& there) {
   });
 }
 
-void RunView::keep_moment() {
-  if (!moments_.empty() && second_ < moments_.back().second + between_moments_) return;
-  Moment moment{second_, members_.size()};
-  double sum = 0;
-  std::size_t count = 0;
-  for (const auto& [peer, member] : members_) {
-    const double loss = member.status.loss;
-    if (member.status.local_steps == 0 || !std::isfinite(loss)) continue;
-    moment.least_loss = count == 0 ? loss : std::min(moment.least_loss, loss);
-    moment.largest_loss = count == 0 ? loss : std::max(moment.largest_loss, loss);
-    sum += loss;
-    ++count;
-  }
-  if (count == 0) return;
-  moment.mean_loss = sum / static_cast<double>(count);
-  moments_.push_back(moment);
-  if (moments_.size() > most_moments) thin_out();
+// Nobody is expected to make steps in a pause.
+void RunView::hear_of_order(const OwnerStatus& owner) {
+  if (std::exchange(order_, owner.order) != owner.order && second_ > 0)
+    add_event("order", "", owner.latest_order);
+  if (!owner.is_paused) return;
+  last_progress_ = second_;
+  for (auto& [peer, member] : members_) member.steps = {};
 }
 
-// Every other one, and from now on as far apart: a run may last for months.
-void RunView::thin_out() {
-  std::vector<Moment> kept;
-  for (std::size_t i = 0; i < moments_.size(); i += 2) kept.push_back(moments_[i]);
-  moments_ = std::move(kept);
-  between_moments_ = second_ / static_cast<double>(most_moments / 2);
+void RunView::keep_figures() {
+  std::vector<MemberStatus> working;
+  for (const auto& [peer, member] : members_) {
+    if (!member.lost) working.push_back(member.status);
+  }
+  history_.add(second_, working, diagnosis_);
+  contributions_.look(working);
+}
+
+void RunView::add_event(std::string kind, std::string peer, std::string sentence) {
+  events_.push_back({second_, std::move(kind), std::move(peer), std::move(sentence)});
+  if (events_.size() > most_events) events_.pop_front();
 }
 
 void RunView::tell(const PeerId& peer, std::string kind, const std::string& what) {
   const auto known = members_.find(peer);
   const std::string who =
       known != members_.end() ? named(known->second.status).label() : peer.brief();
-  events_.push_back({second_, std::move(kind), peer, who + " " + what});
-  if (events_.size() > most_events) events_.pop_front();
+  add_event(std::move(kind), peer.text(), who + " " + what);
 }
 
 std::string RunView::end() const {
   if (!somebody_came_ || !members_.empty()) return "";
+  if (diagnosis_.state == RunCondition::stopped) return "the owner has stopped the run";
   return is_finished() ? "the run is finished" : "nobody answers any more";
 }
 
+const char* RunView::state() const {
+  if (diagnosis_.state == RunCondition::stopped) return name_of(diagnosis_.state);
+  if (is_finished()) return "finished";
+  return end().empty() ? name_of(diagnosis_.state) : "gone";
+}
+
 std::string RunView::standstill() const {
-  if (!somebody_came_ || is_finished()) return "";
+  if (!somebody_came_ || is_finished() || diagnosis_.state == RunCondition::stopped) return "";
   if (members_.empty()) return end();
   if (second_ - last_progress_ < seconds(longest_standstill)) return "";
   return fmt::format("no peer has made a step for {} minutes", longest_standstill.count());
@@ -208,15 +209,11 @@ nlohmann::json RunView::as_json() const {
     members.push_back(json_of(member));
     add_member_health(members.back(), member.status, diagnosis_);
   }
-  nlohmann::json moments = nlohmann::json::array();
-  for (const Moment& one : moments_) {
-    moments.push_back({one.second, one.members, one.least_loss, one.mean_loss, one.largest_loss});
-  }
   nlohmann::json events = nlohmann::json::array();
   for (const Event& one : events_) {
     events.push_back({{"second", one.second},
                       {"kind", one.kind},
-                      {"peer", one.peer.text()},
+                      {"peer", one.peer},
                       {"sentence", one.sentence}});
   }
   const auto left = seconds_left();
@@ -231,9 +228,12 @@ nlohmann::json RunView::as_json() const {
                      {"seconds_left", left ? nlohmann::json(*left) : nlohmann::json()},
                      {"end", end()},
                      {"members", members},
-                     {"moments", moments},
+                     {"moments", history_.moments()},
+                     {"history", history_.columns()},
+                     {"contributors", json_of_contributors(contributions_.totals())},
                      {"events", events}};
   add_run_health(run, diagnosis_, helpers_);
+  run["state"] = state();
   return run;
 }
 

@@ -14,8 +14,10 @@
 #include <vector>
 
 #include "moshpit/peer.hpp"
+#include "web/contributions.hpp"
 #include "web/diagnosis.hpp"
 #include "web/growth.hpp"
+#include "web/run_history.hpp"
 
 namespace moshpit {
 
@@ -26,12 +28,12 @@ class RunView {
   // All members as they are now, the grid on which they average, and the newest step that anybody
   // is known to have begun: of whoever has just left only that one tells.
   void look(const std::vector<MemberStatus>& members, const Grid& grid, std::uint64_t newest_step,
-            Time now, const std::vector<MemberStatus>& helpers = {});
+            Time now, const std::vector<MemberStatus>& helpers = {}, const OwnerStatus& owner = {});
 
   // What became of the run when everybody had gone, in words; empty as long as somebody is there,
   // or nobody has come yet.
   std::string end() const;
-  // Why the run does not advance, for /healthz; empty if it does, is finished, or has not begun.
+  // Why the run does not advance, for /healthz; empty if it does, is paused, over, or has not begun.
   std::string standstill() const;
   nlohmann::json as_json() const;
   std::string as_metrics() const;
@@ -46,18 +48,10 @@ class RunView {
 
     bool works() const { return !quiet && !lost; }
   };
-  // The run at one moment: what the curve is drawn from.
-  struct Moment {
-    double second = 0;
-    std::size_t members = 0;
-    double least_loss = 0;
-    double mean_loss = 0;
-    double largest_loss = 0;
-  };
   struct Event {
     double second;
     std::string kind;
-    PeerId peer;
+    std::string peer;  // its id; empty for an order
     std::string sentence;
   };
 
@@ -65,8 +59,10 @@ class RunView {
   void hear_of_losses(const std::vector<MemberStatus>& members);
   void look_for_the_quiet(Time now);
   void forget_those_gone(const std::set<PeerId>& there);
-  void keep_moment();
-  void thin_out();
+  void hear_of_order(const OwnerStatus& owner);
+  void keep_figures();
+  void add_event(std::string kind, std::string peer, std::string sentence);
+  const char* state() const;
   void tell(const PeerId& peer, std::string kind, const std::string& what);
   std::uint64_t steps_done() const;
   std::optional<double> seconds_left() const;
@@ -86,9 +82,10 @@ class RunView {
   double last_progress_ = 0;  // the second at which a member came or made a step
   bool somebody_came_ = false;
   std::set<std::pair<std::uint64_t, PeerId>> losses_;  // that were told of, by step
-  std::vector<Moment> moments_;
-  double between_moments_ = 0;  // seconds
-  std::deque<Event> events_;    // the latest last
+  std::uint64_t order_ = 0;
+  RunHistory history_;
+  Contributions contributions_;
+  std::deque<Event> events_;  // the latest last
 };
 
 }  // namespace moshpit

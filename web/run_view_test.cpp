@@ -30,7 +30,7 @@ class RunViewTest : public ::testing::Test {
         if (member.id != stands_still) member.local_steps += 10;
       }
       now += 1s;
-      view.look(members, Grid::parse("2x2").value(), newest_step, now);
+      view.look(members, Grid::parse("2x2").value(), newest_step, now, {}, owner);
     }
   }
 
@@ -63,6 +63,7 @@ class RunViewTest : public ::testing::Test {
   RunView view{plan()};
   std::vector<MemberStatus> members;
   PeerId stands_still;
+  OwnerStatus owner;
   std::uint64_t newest_step = 0;
   Time now{};
 };
@@ -249,6 +250,54 @@ TEST_F(RunViewTest, passes_over_losses_that_are_no_number) {
   work(3);
   EXPECT_TRUE(view.as_json().at("moments").empty());
   EXPECT_EQ(member(1).at("loss").dump(), "null");
+}
+
+TEST_F(RunViewTest, APauseIsHealthyAndIsMarked) {
+  join(1);
+  work(5);
+  stands_still = peer(1);
+  owner = {.is_paused = true, .order = 1, .latest_order = "The owner paused the run"};
+  work(700);
+  EXPECT_EQ(view.standstill(), "");
+  EXPECT_EQ(view.as_json().at("state"), "paused");
+  EXPECT_EQ(member(1).at("activity"), "paused");
+  owner = {.order = 2, .latest_order = "The owner continued the run"};
+  work();
+  EXPECT_EQ(view.standstill(), "");
+  const auto events = view.as_json().at("events");
+  ASSERT_EQ(events.size(), 2);
+  EXPECT_EQ(events[0].at("sentence"), "The owner paused the run");
+  EXPECT_EQ(events[1].at("kind"), "order");
+}
+
+TEST_F(RunViewTest, AMembersTotalHasTheMachinesThatLeftOrRestarted) {
+  for (const int number : {1, 2, 3}) {
+    join(number);
+    members.back().health.member = number < 3 ? "alice" : "bob";
+    members.back().health.merged_samples = 100.0 * number;
+  }
+  work();
+  members.erase(members.begin());
+  members[1].health.merged_samples = 20;
+  work(3);
+  EXPECT_EQ(view.as_json().at("contributors"),
+            (nlohmann::json{
+                {{"name", "bob"}, {"machines", 1}, {"samples", 320}, {"share", 320.0 / 620}},
+                {{"name", "alice"}, {"machines", 1}, {"samples", 300}, {"share", 300.0 / 620}}}));
+}
+
+TEST_F(RunViewTest, TheHistoryOfALongRunKeepsMeansOverAllOfIt) {
+  join(1);
+  for (int second = 0; second < 3000; ++second) {
+    members[0].health.sent_bytes_per_second = second % 2 * 200;
+    work();
+  }
+  const auto history = view.as_json().at("history");
+  EXPECT_LE(history.at("second").size(), 600);
+  EXPECT_EQ(history.at("second").front(), 0);
+  EXPECT_GT(history.at("second").back(), 2980);
+  EXPECT_EQ(history.at("bytes_per_second").front(), 100);
+  EXPECT_EQ(history.at("samples_per_second").front(), nullptr);
 }
 
 TEST_F(RunViewTest, IsUnhealthyOnlyWhileAnUnfinishedRunStandsStill) {

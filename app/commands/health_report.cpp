@@ -40,13 +40,13 @@ std::string health_line(const MemberStatus& member, const Diagnosis& diagnosis) 
   const auto work = diagnosis.facts.work_share_of(member.id);
   const PeerHealth& health = member.health;
   const auto rounds = means_of(health.recent);
-  return fmt::format(health_columns, member.id.brief(), activity_name(health.activity),
+  return fmt::format(health_columns, member.id.brief(), activity_of(member, diagnosis),
                      rounds ? share_in_words(rounds->complete_share) : "-",
                      rounds ? time_in_words(rounds->seconds()) : "-",
                      rounds ? time_in_words(delay.seconds()) : "-",
                      bytes_in_words(health.bytes_sent), bytes_in_words(health.bytes_received),
-                     work ? share_in_words(*work) : "-", goodput_in_words(health.time_use),
-                     health.name);
+                     work ? share_in_words(*work) : "-",
+                     goodput_in_words(time_use_of(member, diagnosis)), health.name);
 }
 
 std::string helper_line(const MemberStatus& helper) {
@@ -102,6 +102,7 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
   }
   for (const MemberStatus& helper : helpers) lines.push_back(helper_line(helper));
   lines.emplace_back();
+  lines.push_back(std::string("State:            ") + name_of(diagnosis.state));
   if (diagnosis.cadence) {
     lines.push_back(fmt::format("Optimizer step:   {}", diagnosis.position));
     lines.push_back("Auto mode:        " + diagnosis.cadence->sentence());

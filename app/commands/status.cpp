@@ -51,7 +51,7 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
   const Grid grid = watcher.snapshot().grid;
   const std::string invite = watcher.invite().text();
   const std::vector<MemberStatus> helpers = watcher.helpers();
-  const Diagnosis diagnosis = diagnose(plan, grid, members, helpers);
+  const Diagnosis diagnosis = diagnose(plan, grid, members, helpers, watcher.owner_status());
   nlohmann::json list = nlohmann::json::array();
   for (const MemberStatus& member : members) {
     list.push_back(as_json(member, members));

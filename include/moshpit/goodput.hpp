@@ -1,4 +1,4 @@
-// TimeUse: where a machine's time has gone since its Trainer began.
+// TimeUse: where a machine's time has gone since its Trainer began, without the owner's pauses.
 #pragma once
 
 #include <array>

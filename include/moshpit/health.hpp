@@ -85,7 +85,7 @@ struct PeerHealth {
   std::optional<Duration> checkpoint_age;  // nothing if this peer has written no checkpoint
   std::uint64_t checkpoint_step = 0;
 
-  // Only in auto mode, as of the peer's latest averaging step. The period is the observed one.
+  // Only in auto mode, as of the peer's latest averaging step. Period and bytes are as observed.
   std::optional<Cadence> cadence{};
   std::uint64_t position = 0;  // the run's optimizer steps so far
 
@@ -95,7 +95,7 @@ struct PeerHealth {
 
   // Since its last step that averaged with another peer; nothing if there was none.
   std::optional<Duration> average_age{};
-  // Only in auto mode. Its samples that have reached the model, a second, over the last minute.
+  // Only in auto mode. Its samples that have reached the model, a second, over the last three periods and at least 10 s.
   double merged_samples_per_second = 0;
   // PeerOptions::site, or else the brief id of its site's first member; empty without either.
   std::string site{};
@@ -106,6 +106,15 @@ struct PeerHealth {
   double batch_size = 0;
   double usual_loss = 0;   // over the last seconds; 0 if it reports none
   bool is_paused = false;  // by the run's owner
+
+  // In a run that has an owner: the name of its invite, and the latest order when that was made.
+  std::string member{};
+  std::uint64_t invited_after = 0;
+  double merged_samples = 0;  // only in auto mode: its own that have reached the model, in all
+  // Since its work last reached the model, if that is over three periods and 10 s ago. This time
+  // counts as waiting in `time_use`.
+  std::optional<Duration> work_overdue{};
+  double sent_bytes_per_second = 0;  // over as long as the samples
 
   bool operator==(const PeerHealth&) const = default;
 };

@@ -71,8 +71,10 @@ struct OwnerStatus {
   std::uint64_t rollback = 0;
   // Why this peer leaves the run by itself: ErrorCause::dismissed or rolled_back.
   std::optional<Error> dismissal{};
-  std::string problem{};  // with storing the orders; empty if there is none
-  bool is_guest = false;  // the invite is not the owner's own, so it cannot end the run early
+  std::string problem{};       // with storing the orders; empty if there is none
+  bool is_guest = false;       // the invite is not the owner's own, so it cannot end the run early
+  std::uint64_t order = 0;     // the number of the latest one
+  std::string latest_order{};  // as a sentence, such as "The owner paused the run"
 };
 
 // What a peer knows at one moment.
@@ -355,8 +357,8 @@ class Peer {
   // `patience`. True if they came.
   bool meet(std::uint64_t step, Duration patience);
 
-  // Everybody who published progress lately and has not left, this peer included. Blocks for one
-  // look-up in the directory.
+  // Everybody who published progress lately, and has neither left nor been removed, this peer
+  // included. Blocks for one look-up in the directory.
   std::vector<MemberStatus> members() const;
   // The same for the run's helpers, which members() leaves out.
   std::vector<MemberStatus> helpers() const;

@@ -15,7 +15,8 @@ class AutoFleet::Machine final : public Study {
         speed_(options.speeds[index]),
         batch_(options.batches.empty() ? FleetModel::batch_size : options.batches[index]),
         pauses_a_step_(index > 0 ? options.pauses_a_step : 0),
-        time_of_a_value_(options.time_of_a_value) {}
+        time_of_a_value_(options.time_of_a_value),
+        pause_(options.pause) {}
 
   TrainedModel trained() override { return model->trained(); }
   // Steps vary by a tenth, so that the peers do not stay in phase.
@@ -23,6 +24,7 @@ class AutoFleet::Machine final : public Study {
     return from_seconds(seconds(FleetOptions::local_step) / speed_ * (0.95 + 0.1 * random_.unit()));
   }
   Duration pause() override {
+    if (pause_) return pause_();
     const bool pauses = pauses_a_step_ > 0 && random_.chance(pauses_a_step_);
     return pauses ? 50 * FleetOptions::local_step : Duration{0};
   }
@@ -48,6 +50,7 @@ class AutoFleet::Machine final : public Study {
   double batch_;
   double pauses_a_step_;
   Duration time_of_a_value_;
+  std::function<Duration()> pause_;
 };
 
 NetworkModel slow_links() {
@@ -57,7 +60,8 @@ NetworkModel slow_links() {
           .bulk_weight = 440};
 }
 
-AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options.network) {
+AutoFleet::AutoFleet(const FleetOptions& options)
+    : world_(options.seed, options.network), membership_(options.membership) {
   for (std::size_t i = 0; i < options.speeds.size(); ++i) {
     machines_.push_back(std::make_unique<Machine>(options, i, world_.random().fork()));
     if (options.on_step)
@@ -69,6 +73,7 @@ AutoFleet::AutoFleet(const FleetOptions& options) : world_(options.seed, options
     if (options.samples > 0) own.plan = with_samples(own.plan, options.samples);
     own.plan.largest_group = options.largest_group;
     own.plan.grid = Grid::fitting(options.speeds.size(), options.largest_group);  // as min_peers
+    if (membership_) own.membership = membership_(i);
     common_ = own;
     own.begins_with_the_run = true;
     if (!trainees_.empty()) own.entrance = {world_.host(0).address()};
@@ -91,6 +96,7 @@ AutoFleet::~AutoFleet() = default;
 
 void AutoFleet::replace(std::size_t index, std::optional<std::size_t> entrance) {
   TraineeOptions own = common_;
+  if (membership_) own.membership = membership_(index);
   own.entrance = {world_.host(entrance.value_or((index + 1) % trainees_.size())).address()};
   Host& host = world_.host(index);
   if (host.running()) host.crash();
@@ -108,6 +114,8 @@ double AutoFleet::samples() const {
   for (const auto& machine : machines_) sum += machine->samples;
   return sum;
 }
+
+double AutoFleet::samples_of(std::size_t index) const { return machines_[index]->samples; }
 
 const FleetModel& AutoFleet::model(std::size_t index) const { return *machines_[index]->model; }
 

@@ -31,6 +31,8 @@ struct FleetOptions {
   HostOptions gateway{};               // of each site
   std::uint64_t samples = 0;           // in place of the steps
   std::vector<double> batches{};       // the samples that each peer's count as; none: as they are
+  std::function<Membership(std::size_t peer)> membership{};  // without it, the run has no owner
+  std::function<Duration()> pause{};                         // of each peer, before each batch
 };
 
 // 100 Mbit/s and a round trip of 50 ms. Frames weigh so much that a period in int1 takes about as
@@ -56,6 +58,7 @@ class AutoFleet {
   const FleetModel& model(std::size_t index) const;
   // That all machines have computed, with all their processes.
   double samples() const;
+  double samples_of(std::size_t index) const;
 
  private:
   class Machine;
@@ -64,6 +67,7 @@ class AutoFleet {
   World world_;
   std::vector<Trainee*> trainees_;
   TraineeOptions common_;
+  std::function<Membership(std::size_t peer)> membership_;
 };
 
 }  // namespace moshpit::sim

@@ -108,6 +108,7 @@ StepRequest Turns::begin_change(Step& step) {
                       .weight = std::min(step.order.samples, plan_.weight_limit),
                       .fragment = fragment};
   submission.own_samples = request.weight;
+  submission.counts_alone = !step.order.others_began;
   if (tempo) {
     const ChangeSketch fresh = step.work ? step.work->fresh : ChangeSketch();
     if (!is_plain) tempo->stride = parts_[fragment].rule.report(fresh, steps);

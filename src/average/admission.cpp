@@ -169,7 +169,7 @@ double Admission::own_samples_in(const RoundReport& report) const {
   const double samples =
       std::max(0.0, submission_.own_samples + submission_.provenance.missed_samples) *
       verdict_.members[self_].factor;
-  if (report.chunks.empty()) return samples;
+  if (report.chunks.empty()) return submission_.counts_alone ? samples : 0;
   const auto taken = std::ranges::count_if(
       report.chunks, [this](const ChunkReport& chunk) { return chunk.contributors[self_]; });
   return taken > 0 ? samples : 0;  // the other chunks follow in later turns

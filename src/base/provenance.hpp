@@ -120,8 +120,9 @@ struct Submission {
   Values moments{};  // a summary of the optimizer's second moments, now and then
   // For the chunks that this peer owns. Nothing: it drops its residuals.
   std::optional<Carry> carry{};
-  bool overlaps = false;   // the previous step is not settled yet
-  double own_samples = 0;  // of the request's weight; the rest is a follower's
+  bool overlaps = false;     // the previous step is not settled yet
+  double own_samples = 0;    // of the request's weight; the rest is a follower's
+  bool counts_alone = true;  // if it meets nobody; false if the work then waits for the next step
 };
 
 struct TrainingWarning {

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
 #include <string>
 
 #include "moshpit/health.hpp"
@@ -16,19 +15,20 @@ class AverageLog {
  public:
   explicit AverageLog(std::uint32_t fragments) : fragments_(fragments) {}
 
-  // `has_company`: another trainer is connected.
-  void step_ended(const StepOutcome& outcome, bool has_company, Time now);
-  // Corrects the planned cadence, and adds the age, the samples and the site if there is none.
+  // `has_company`: another trainer is connected. Returns whether the step has changed the run's model.
+  bool step_ended(const StepOutcome& outcome, bool has_company, Time now);
+  // Corrects the planned period, and adds the age, the samples and the site if there is none.
   void add_to(PeerHealth& health, Time now) const;
+  // The time until now counts neither as a period nor as the age of an average.
+  void pause_ended(Time now) {
+    if (!averages_.empty()) averages_ = {now};
+  }
+  double merged_samples() const { return samples_; }
 
  private:
-  double faded(double amount, Time now) const;
-
   std::uint32_t fragments_;
   std::deque<Time> averages_;  // the latest ones with other peers
-  double samples_ = 0;         // faded until counted_at_
-  std::optional<Time> first_step_;
-  Time counted_at_{};
+  double samples_ = 0;
   std::string site_;
   double samples_of_run_ = 0;
 };

@@ -26,17 +26,15 @@ TEST(AverageLog, ReportsWhatHappenedInPlaceOfThePlan) {
   for (int step = 0; step < 40; ++step) log.step_ended(outcome, true, now += 500ms);
   const auto health_after = [&](Duration wait) {
     PeerHealth health;
-    health.cadence = Cadence{.period = 1s, .bytes_per_second = 1000};
+    health.cadence = Cadence{.period = 1s};
     log.add_to(health, now + wait);
     return health;
   };
   EXPECT_EQ(health_after(0s).cadence.value().period, 2s);
-  EXPECT_EQ(health_after(0s).cadence.value().bytes_per_second, 500U);
-  EXPECT_NEAR(health_after(0s).merged_samples_per_second, 32, 1);
+  EXPECT_EQ(health_after(0s).merged_samples, 640);
   EXPECT_EQ(health_after(0s).site, round.members[0].brief());
   EXPECT_EQ(health_after(78s).average_age, 78s);
   EXPECT_EQ(health_after(78s).cadence.value().period, 78s);
-  EXPECT_LT(health_after(78s).merged_samples_per_second, 2);
 }
 
 }  // namespace

@@ -116,7 +116,10 @@ Result<Peer> Peer::Door::meet(const Invite& invite, const Arrival& arrival,
     if (while_waiting && !while_waiting(is_news ? told : "")) return stopped_waiting();
     const Time now = RealLoop::since_boot();
     if (arrival.timeout && now - began >= *arrival.timeout) {
-      return Error(ErrorCode::unreachable, "Found no run for this invite in time. " + told);
+      return Error(ErrorCode::unreachable,
+                   door->owner_.status().is_stopped
+                       ? "The owner has stopped this run, and its machines have left."
+                       : "Found no run for this invite in time. " + told);
     }
     const bool may_be_free = status.nobody_answers && now - opened >= before_trying_the_port_again;
     if (door->missed_meeting_port_ && may_be_free) door.reset();

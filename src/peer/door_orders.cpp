@@ -1,5 +1,8 @@
 // The part of Peer::Door that follows the orders of a run's owner.
+#include <algorithm>
+#include <array>
 #include <chrono>
+#include <string>
 #include <system_error>
 #include <utility>
 
@@ -10,6 +13,17 @@ namespace {
 
 // For an invite that expires, and for a rollback's checkpoint that another peer may have by now.
 constexpr Duration between_looks_at_orders = std::chrono::milliseconds(500);
+
+std::string sentence_of(const Orders& orders) {
+  if (orders.number == 0) return "";
+  const auto removal = std::ranges::find(orders.removals, orders.number, &Removal::order);
+  if (removal != orders.removals.end()) return "The owner removed '" + removal->name + "'";
+  if (orders.rollback.order == orders.number) return "The owner rolled the run back";
+  if (orders.plan.order == orders.number) return "The owner set the run's plan";
+  constexpr std::array verbs{"continued", "paused", "stopped"};
+  return std::string("The owner ") + verbs.at(static_cast<std::size_t>(orders.command)) +
+         " the run";
+}
 
 }  // namespace
 
@@ -34,7 +48,8 @@ void Peer::Door::post_orders() {
   if (!dismissal && has_fetched_rollback_) dismissal = rolled_back_error();
   const bool leaves = dismissal.has_value();
   owner_.post({command == RunCommand::pause, command == RunCommand::stop, authority.rollback(),
-               std::move(dismissal), keeper_->problem(), is_guest(authority.grant())});
+               std::move(dismissal), keeper_->problem(), is_guest(authority.grant()),
+               authority.orders().number, sentence_of(authority.orders())});
   if (leaves) leave_soon();
 }
 

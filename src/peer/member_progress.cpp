@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/provenance.hpp"
 #include "loop/task_group.hpp"
 #include "net/reachable.hpp"
 #include "peer/network_health.hpp"
@@ -57,14 +58,6 @@ MemberStatus status_of(const Standing& standing) {
   return status;
 }
 
-std::vector<MemberStatus> those_present(const std::vector<Standing>& standings) {
-  std::vector<MemberStatus> present;
-  for (const Standing& standing : standings) {
-    if (!standing.progress.left) present.push_back(status_of(standing));
-  }
-  return present;
-}
-
 }  // namespace
 
 MemberProgress::MemberProgress(Network& network, Directory& directory, const RunId& run,
@@ -79,7 +72,8 @@ MemberProgress::MemberProgress(Network& network, Directory& directory, const Run
       news_(network.loop()),
       name_(std::move(name)),
       site_(std::move(site)),
-      averages_(plan.fragments) {
+      averages_(plan.fragments),
+      overdue_(plan.fragments) {
   if (plan.mode == TrainingMode::collective) board_.emplace(plan.target_batch, network.id());
 }
 
@@ -107,7 +101,13 @@ void MemberProgress::hand_over() {
 
 void MemberProgress::step_ended(const StepOutcome& outcome) {
   log_.step_ended(outcome, averager_.anybody_there());
-  averages_.step_ended(outcome, averager_.anybody_there(), network_.loop().now());
+  const Time now = network_.loop().now();
+  const bool has_work =
+      plan_.mode != TrainingMode::automatic || (outcome.review && outcome.review->own_samples > 0);
+  if (averages_.step_ended(outcome, averager_.anybody_there(), now) && has_work) {
+    overdue_.arrived(time_use_, now);
+    merged_rate_.read(averages_.merged_samples(), overdue_.longest_usual_wait(), now);
+  }
   const StepReport& report = outcome.report;
   auto& all = progress_.lost;
   for (const RoundReport& round : report.rounds) {
@@ -130,22 +130,51 @@ void MemberProgress::turn_to(Activity activity, std::function<std::string()> exp
   if (published_ && !board_) news_.set();
 }
 
-PeerHealth MemberProgress::health() const {
+PeerHealth MemberProgress::health() {
   const Time now = network_.loop().now();
   PeerHealth health = log_.health(now);
   health.name = name_;
   health.site = site_;
+  if (const Authority* const authority = network_.authority()) {
+    health.is_paused = authority->orders().command == RunCommand::pause;
+    health.member = authority->grant().name;
+    health.invited_after = authority->grant().after_order;
+  }
+  if (progress_.health.is_paused && !health.is_paused) averages_.pause_ended(now);
+  if (health.is_paused) merged_rate_ = {};
   averages_.add_to(health, now);
+  health.merged_samples_per_second = merged_rate_.per_second(now);
   health.time_use = time_use_;
   health.optimizer_settings = optimizer_settings_;
   health.batch_size = batch_size_;
-  const Authority* const authority = network_.authority();
-  health.is_paused = authority != nullptr && authority->orders().command == RunCommand::pause;
+  // A pause may have lasted until just now, if the previous record was made in it.
+  const bool expects_work = !health.is_paused && !progress_.health.is_paused &&
+                            averager_.anybody_there() && activity_ != Activity::finishing &&
+                            (plan_.steps == 0 || averager_.steps_begun() < plan_.steps);
+  expects_work ? overdue_.correct(health, now) : overdue_.excuse(time_use_, now);
   health.activity = activity_;
   if (activity_ != Activity::training) health.activity_time = now - activity_began_;
   if (explain_ && health.activity_time >= worth_explaining) health.waiting_for = explain_();
   add_network_health(network_, health);
+  send_rate_.read(static_cast<double>(health.bytes_sent), overdue_.longest_usual_wait(), now);
+  health.sent_bytes_per_second = send_rate_.per_second(now);
+  if (health.cadence)
+    health.cadence->bytes_per_second = static_cast<std::uint64_t>(health.sent_bytes_per_second);
   return health;
+}
+
+// A removed machine can reach nobody, so its last record stays until it expires.
+std::vector<MemberStatus> MemberProgress::those_present(
+    const std::vector<Standing>& standings) const {
+  const Authority* const authority = network_.authority();
+  std::vector<MemberStatus> present;
+  for (const Standing& standing : standings) {
+    const PeerHealth& health = standing.progress.health;
+    const Grant grant{.name = health.member, .after_order = health.invited_after};
+    const bool was_removed = authority != nullptr && is_removed(grant, authority->orders());
+    if (!standing.progress.left && !was_removed) present.push_back(status_of(standing));
+  }
+  return present;
 }
 
 // Whether it falls to this peer to see how far the others are.

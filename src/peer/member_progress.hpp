@@ -17,7 +17,9 @@
 #include "net/network.hpp"
 #include "peer/average_log.hpp"
 #include "peer/health_log.hpp"
+#include "peer/overdue_work.hpp"
 #include "peer/progress_board.hpp"
+#include "peer/recent_rate.hpp"
 #include "peer/standings.hpp"
 #include "wire/train_messages.hpp"
 
@@ -66,7 +68,8 @@ class MemberProgress {
 
  private:
   Task<> tell();
-  PeerHealth health() const;
+  PeerHealth health();
+  std::vector<MemberStatus> those_present(const std::vector<Standing>& standings) const;
   Duration pause_without_news();
   Task<bool> await_all_at(std::uint64_t step, Time deadline);
   Duration pause_in_step();
@@ -100,6 +103,9 @@ class MemberProgress {
   double batch_size_ = 0;
   HealthLog log_;
   AverageLog averages_;
+  OverdueWork overdue_;
+  RecentRate merged_rate_;  // of samples
+  RecentRate send_rate_;
   Activity activity_ = Activity::training;
   Time activity_began_{};
   std::function<std::string()> explain_;

@@ -24,6 +24,14 @@ class GoodputClock {
     add(kind, RealLoop::now() - began - from_seconds(measured_.total() - before));
   }
 
+  // The time within the function is left out altogether.
+  template <class Function>
+  void skip(const Function& function) {
+    const Time began = RealLoop::now();
+    function();
+    if (!ended_) began_ += RealLoop::now() - began;
+  }
+
   void stop() { ended_ = ended_.value_or(RealLoop::now()); }
 
   // `lost`: the share of the batches whose work was thrown away.

@@ -132,8 +132,7 @@ Trainer::~Trainer() = default;
 bool Trainer::wait_while_paused(Duration timeout) {
   bool is_paused = work_->peer().owner_status().is_paused;
   if (!is_paused) return false;
-  work_->clock().measure(TimeUse::waiting,
-                         [&] { is_paused = work_->peer().wait_while_paused(timeout); });
+  work_->clock().skip([&] { is_paused = work_->peer().wait_while_paused(timeout); });
   return is_paused;
 }
 

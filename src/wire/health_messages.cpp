@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <limits>
 
 #include "base/plain_text.hpp"
 #include "base/provenance.hpp"
@@ -90,14 +91,36 @@ void write_setup(const PeerHealth& health, wire::PeerHealth& message) {
   message.set_batch_size(static_cast<float>(health.batch_size));
   message.set_usual_loss(static_cast<float>(health.usual_loss));
   message.set_is_paused(health.is_paused);
+  message.set_member(plain_text(health.member, peer_name_limit));
+  message.set_invited_after(health.invited_after);
+}
+
+// Not negative, and so small that the sum of all peers' is finite.
+double amount(double one) { return one >= 0 && one <= std::numeric_limits<float>::max() ? one : 0; }
+
+void write_work(const PeerHealth& health, wire::PeerHealth& message) {
+  message.set_samples(static_cast<float>(health.samples));
+  message.set_merged_samples(health.merged_samples);
+  message.set_merged_samples_per_second(static_cast<float>(health.merged_samples_per_second));
+  if (health.work_overdue) message.set_work_overdue(to_microseconds(*health.work_overdue));
+  message.set_sent_bytes_per_second(static_cast<float>(health.sent_bytes_per_second));
+}
+
+void read_work(const wire::PeerHealth& message, PeerHealth& health) {
+  health.samples = amount(message.samples());
+  health.merged_samples = amount(message.merged_samples());
+  health.merged_samples_per_second = amount(message.merged_samples_per_second());
+  if (message.has_work_overdue()) health.work_overdue = from_microseconds(message.work_overdue());
+  health.sent_bytes_per_second = amount(message.sent_bytes_per_second());
 }
 
 void read_setup(const wire::PeerHealth& message, PeerHealth& health) {
-  const auto amount = [](float one) { return one >= 0 && std::isfinite(one) ? one : 0; };
   health.optimizer_settings = plain_text(message.optimizer_settings(), optimizer_settings_limit);
   health.batch_size = amount(message.batch_size());
   health.usual_loss = amount(message.usual_loss());
   health.is_paused = message.is_paused();
+  health.member = plain_text(message.member(), peer_name_limit);
+  health.invited_after = message.invited_after();
 }
 
 void shorten(wire::PeerHealth& message) {
@@ -166,8 +189,7 @@ Bytes encode(const PeerHealth& health) {
   }
   write_paths(health, message);
   if (health.average_age) message.set_average_age(to_microseconds(*health.average_age));
-  message.set_samples(static_cast<float>(health.samples));
-  message.set_merged_samples_per_second(static_cast<float>(health.merged_samples_per_second));
+  write_work(health, message);
   message.set_site(plain_text(health.site, peer_name_limit));
   write_setup(health, message);
   shorten(message);
@@ -202,10 +224,7 @@ std::optional<PeerHealth> decode_health(ByteView bytes) {
   health.paths = read_paths(message);
   health.time_use = read_time_use(message);
   if (message.has_average_age()) health.average_age = from_microseconds(message.average_age());
-  health.samples =
-      message.samples() >= 0 && std::isfinite(message.samples()) ? message.samples() : 0;
-  const float merged = message.merged_samples_per_second();
-  health.merged_samples_per_second = merged >= 0 && std::isfinite(merged) ? merged : 0;
+  read_work(message, health);
   health.site = plain_text(message.site(), peer_name_limit);
   read_setup(message, health);
   return health;

@@ -37,6 +37,11 @@ TEST(HealthMessages, ArriveInAProgressRecord) {
   progress.health.waiting_for = "a peer";
   progress.health.steps_apart = 2;
   progress.health.unreached = {{7, "[::1]:4000", true}};
+  progress.health.member = "alice";
+  progress.health.invited_after = 3;
+  progress.health.merged_samples = 1e15 + 1;
+  progress.health.work_overdue = 12s;
+  progress.health.sent_bytes_per_second = 1e6;
   EXPECT_EQ(decode_progress(encode(progress))->health, progress.health);
 }
 
@@ -65,6 +70,14 @@ TEST(HealthMessages, TheLongestRecordFitsIntoTheDirectory) {
   progress.health.unreached.assign(100, {most, text, true});
   EXPECT_LE(encode(progress).size(), record_value_limit);
   EXPECT_FALSE(decode_progress(encode(progress))->health.unreached.empty());
+  progress.health.site = progress.health.member = text;
+  progress.health.cadence = {Duration::max(), Duration::max(), Codec::int4, CadenceLimit::cpu,
+                             most};
+  progress.health.time_use.seconds.fill(1);
+  progress.health.position = progress.health.invited_after = most;
+  progress.health.average_age = progress.health.work_overdue = Duration::max();
+  progress.health.merged_samples = progress.health.sent_bytes_per_second = 1;
+  EXPECT_LE(encode(progress).size(), record_value_limit);
 }
 
 TEST(HealthMessages, TextFromOthersIsMadePlain) {

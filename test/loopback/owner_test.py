@@ -83,6 +83,26 @@ class OwnedRun(ProgramTest):
         file.unlink()
         return data[8 + int.from_bytes(data[:8], "little"):]
 
+    def test_status_is_true_after_each_order(self):
+        def status():
+            result = run("status", self.invites["owner"], "--json", **self.home_of("laptop"))
+            return events(result.stdout)[-1]
+
+        def activities():
+            return {one["member"]: one["activity"] for one in status()["members"]}
+
+        machines = self.start_together("owner", "alice", "bob")
+        self.owner("pause")
+        for machine in machines:
+            machine.next("paused")
+        self.assertEqual(status()["state"], "paused")
+        wait_until(lambda: len(activities()) == 3, "the records of all")
+        self.assertEqual(activities(), dict.fromkeys(("owner", "alice", "bob"), "paused"))
+        self.owner("remove", "bob")
+        self.owner("continue")
+        self.assertEqual(set(activities()), {"owner", "alice"})
+        self.assertNotIn("paused", status()["waiting_for"])
+
     def test_a_removed_member_costs_one_round_and_stays_out(self):
         owner, alice, bob = self.start_together("owner", "alice", "bob")
         self.assertEqual(self.online(), {name: [f"{name}-pc"] for name in self.invites})
