@@ -33,7 +33,8 @@ class RunView {
   // What became of the run when everybody had gone, in words; empty as long as somebody is there,
   // or nobody has come yet.
   std::string end() const;
-  // Why the run does not advance, for /healthz; empty if it does, is paused, over, or has not begun.
+  // Why the run does not advance, for /healthz; empty if it does, is paused or over, or has not
+  // begun.
   std::string standstill() const;
   nlohmann::json as_json() const;
   std::string as_metrics() const;

@@ -95,7 +95,8 @@ struct PeerHealth {
 
   // Since its last step that averaged with another peer; nothing if there was none.
   std::optional<Duration> average_age{};
-  // Only in auto mode. Its samples that have reached the model, a second, over the last three periods and at least 10 s.
+  // Only in auto mode. Its samples that have reached the model, a second, over the last three
+  // periods and at least 10 s.
   double merged_samples_per_second = 0;
   // PeerOptions::site, or else the brief id of its site's first member; empty without either.
   std::string site{};

@@ -15,7 +15,7 @@ class AverageLog {
  public:
   explicit AverageLog(std::uint32_t fragments) : fragments_(fragments) {}
 
-  // `has_company`: another trainer is connected. Returns whether the step has changed the run's model.
+  // `has_company`: another trainer is connected. True if the step changed the run's model.
   bool step_ended(const StepOutcome& outcome, bool has_company, Time now);
   // Corrects the planned period, and adds the age, the samples and the site if there is none.
   void add_to(PeerHealth& health, Time now) const;

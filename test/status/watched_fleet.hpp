@@ -69,7 +69,8 @@ class StatusWatcher {
     EXPECT_TRUE(entered.ok()) << entered.error().message();
     while (entered.ok()) {
       if (const auto given = std::exchange(orders, std::nullopt)) network.hear_orders(*given);
-      members = co_await participant_.members();
+      auto found = co_await participant_.members();
+      members = std::move(found);
       owner.is_paused = network.authority()->orders().command == RunCommand::pause;
       co_await network.loop().sleep_for(std::chrono::seconds(1));
     }
