@@ -159,6 +159,12 @@ if(MOSHPIT_SANITIZE)
   endforeach()
 endif()
 
+# The live page with made-up runs. It needs no program, so one build is enough.
+if(NOT MOSHPIT_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_test(NAME page_browser COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/loopback/page_browser_test.py)
+  set_tests_properties(page_browser PROPERTIES TIMEOUT ${patience})
+endif()
+
 # Skipped without root and nftables.
 if(NOT MOSHPIT_SANITIZE)
   add_test(NAME nat_helper COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/nat/helper_test.py
@@ -196,7 +202,7 @@ moshpit_stage(style TESTS tidy tidy_planted lint_planted snippets TARGETS moshpi
 moshpit_stage(sweeps TESTS scenario_traces training_checker_on_a_grid)
 moshpit_stage(processes TARGETS moshpit_lab
               TESTS loopback loopback_aliases loopback_address loopback_divergence loopback_page loopback_invite
-                    loopback_doctor loopback_owner nat_helper nat_paths nat_reachability embedding missing_packages cli_reference)
+                    page_browser loopback_doctor loopback_owner nat_helper nat_paths nat_reachability embedding missing_packages cli_reference)
 moshpit_stage(lab TARGETS moshpit_lab wide_area_router
               TESTS failpoints swarm_of_1024 averaging_of_a_million loopback_simulate loopback_bench loopback_all_reduce)
 moshpit_stage(experiments TARGETS moshpit_lab TESTS loopback_experiment)

@@ -8,7 +8,6 @@ import html
 import json
 import os
 import re
-import shutil
 import signal
 import socket
 import subprocess
@@ -18,11 +17,11 @@ import unittest
 import urllib.error
 import urllib.request
 
+from browser import CHROMIUM
 from program_test import EXIT_TIMEOUT, PATIENCE, LightTest, events, run
 from shared_machine import POLL_INTERVAL
 
 FOREVER = ("--hidden", "4", "--steps", "1000000000")
-BROWSER = shutil.which("chromium")
 ODD_NAME = '<b id="x">\\é{}</b>'
 # On a busy machine, a peer may miss a round and leave the other one alone.
 CADENCE = r"(Averaging [^<\n]+ in int\d|Not averaging)[^<\n]+\."
@@ -41,7 +40,7 @@ def get(url, **headers):
 
 def rendered(url: str) -> str:
     with tempfile.TemporaryDirectory() as profile:
-        words = [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--dump-dom",
+        words = [CHROMIUM, "--headless", "--no-sandbox", "--disable-gpu", "--dump-dom",
                  "--virtual-time-budget=3000", "--user-data-dir=" + profile, url]
         return subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE,
                               env=dict(os.environ, HOME=profile)).stdout
@@ -100,7 +99,7 @@ class Page(LightTest):
         self.begin()
         watcher = self.member("watch", self.started["invite"])
         url = watcher.next("page")["url"]
-        self.see(url, "a peer at work", lambda seen: seen["moments"] and
+        self.see(url, "a peer at work", lambda seen: any(seen["history"]["loss"]) and
                  seen["members"][0]["local_steps_per_second"] > 0)
         watcher.process.send_signal(signal.SIGTERM)
         self.assertEqual(watcher.process.wait(EXIT_TIMEOUT), 130)
@@ -202,7 +201,7 @@ class Page(LightTest):
         self.assertEqual(result.returncode, 1)
         self.assertIn("127.0.0.1:%d" % port, result.stderr)
 
-    @unittest.skipUnless(BROWSER, "there is no Chromium")
+    @unittest.skipUnless(CHROMIUM, "there is no Chromium")
     def test_what_a_person_sees(self):
         self.begin("--page", "0")
         url = self.first.next("page")["url"]
@@ -215,16 +214,18 @@ class Page(LightTest):
         self.assertIn(">%s<" % html.escape(ODD_NAME, quote=False), table)
         self.assertRegex(seen, r'id="complete">\d+%<')
         self.assertIn("The run waits for ", seen)
-        self.assertIn('class="pill live"', seen)
+        self.assertRegex(seen, r'id="state"[^>]*>training<')
+        self.assertEqual(seen.count("<canvas"), 5)
         self.assertEqual(seen.count('class="peer'), 2)
         self.assertIn('id="cadence" hidden', seen)
 
-    @unittest.skipUnless(BROWSER, "there is no Chromium")
+    @unittest.skipUnless(CHROMIUM, "there is no Chromium")
     def test_what_a_person_sees_of_an_auto_run(self) -> None:
         seen = rendered(self.begin_in_auto_mode())
         for part in (f'id="cadence">{CADENCE} {TRAFFIC}<', ">of 1[^<]+ optimizer steps<"):
             with self.subTest(part):
                 self.assertRegex(seen, part)
+        self.assertIn('id="groups-card" hidden', seen)
 
 
 if __name__ == "__main__":

@@ -108,6 +108,7 @@ class Contents(Test):
         with zipfile.ZipFile(WHEEL) as wheel:
             names = "\n".join(wheel.namelist())
         self.assertIn("dist-info/licenses/LICENSE", names)
+        self.assertIn("dist-info/licenses/web/uplot/LICENSE", names)
         for name in ("libopenssl-static", "libprotobuf", "eigen", "pybind11", "highway"):
             self.assertRegex(names, rf"dist-info/licenses/bundled/{name}/\w")
         packages = {"libpng16": "libpng", "libprotobuf": "libprotobuf", "libfmt": "fmt",
