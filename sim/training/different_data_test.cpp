@@ -136,7 +136,7 @@ TEST(DifferentData, PeersWithFewClassesDoNotOutvoteTheOneWithAll) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     AutoFleet fleet(fleet_on(three_narrow_peers(), seed));
     ASSERT_TRUE(fleet.finish());
-    EXPECT_LT(fleet.model(0).validation_loss() / loss_of_one_process(three_narrow_peers()), 1.1)
+    EXPECT_LT(fleet.model(0).validation_loss() / loss_of_one_process(three_narrow_peers()), 0.8)
         << seed;
   }
 }

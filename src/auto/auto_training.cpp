@@ -60,6 +60,11 @@ EditRole AutoTraining::edit_role(std::uint64_t step) const {
   return timetable_.is_at_the_end() && role != EditRole::shares ? EditRole::none : role;
 }
 
+// A mean over the time before and after an edit would dilute it.
+double AutoTraining::tail_share(EditRole edit) const {
+  return edit == EditRole::none ? timetable_.tail_share() : 1;
+}
+
 Codec AutoTraining::codec_for(std::uint32_t fragment, Time now) const {
   const bool needs_int1 = timetable_.agreed().value_or(Tempo()).costs.packs_on_device;
   const bool has_edit = edit_role(turns_.latest_step() + 1) != EditRole::none;
@@ -170,7 +175,8 @@ StepRequest AutoTraining::begin(const Run& run) {
                        .since_last = since,
                        .saves_work = edit == EditRole::none ? timetable_.saves_work() : abstains,
                        .edit = edit,
-                       .last_position = timetable_.position().last_step()});
+                       .last_position = timetable_.position().last_step(),
+                       .tail_share = tail_share(edit)});
 }
 
 void AutoTraining::prepare_end_of_turn(const StepOutcome& outcome) {
@@ -250,11 +256,13 @@ std::optional<StepRequest> AutoTraining::begin_closing(Run run) {
   const bool others_began = run.newest_step > steps_begun() && step != plan_.steps;
   const double samples = timetable_.latest_batch() * std::max(1.0, steps);
   const double weight = timetable_.last_weight(samples);
+  const EditRole edit = edit_role(turns_.latest_step() + 1);
   StepRequest request = turns_.begin({.step = step,
                                       .others_began = others_began,
                                       .samples = weight,
                                       .other_samples = std::max(0.0, samples - weight),
-                                      .edit = edit_role(turns_.latest_step() + 1)});
+                                      .edit = edit,
+                                      .tail_share = tail_share(edit)});
   request.unhurried = true;
   return request;
 }

@@ -92,6 +92,31 @@ TEST_F(TrainingWithAPartner, TheClosingStepsGetTheWorkOfALastAverageThatFailed) 
   EXPECT_NEAR(closing.values[0], 1, 0.02);
 }
 
+TEST_F(TrainingWithAPartner, PeersThatDriftEndAtTheMeanOfTheirLastAnchors) {
+  constexpr std::uint64_t last_steps = 20;
+  training.start();
+  double mean_of_anchors = 0;
+  for (std::uint64_t step = 1; step <= 1000; ++step) {
+    training.add_batch(samples, {});
+    if (step == 1000) break;
+    training.hand_over_all({});
+    StepOutcome outcome = outcome_of(training.begin({}), true);
+    Review review = *outcome.review;
+    review.provenance.tempo =
+        Tempo{.costs = {.local_step = 1, .has_company = true}, .drifts = true};
+    outcome.review = std::make_shared<const Review>(std::move(review));
+    training.end_turn(std::move(outcome), {});
+    if (step >= 1000 - last_steps) mean_of_anchors += training.state_to_offer()[0][0] / last_steps;
+  }
+  ASSERT_GT(training.state_to_offer()[0][0], mean_of_anchors + 5);
+  training.hand_over_last_work({});
+  training.prepare_closing();
+  const Time now{};
+  training.settle(
+      outcome_of(training.begin_closing({training.plan().steps, false, now}).value(), true));
+  EXPECT_NEAR(training.state_to_offer()[0][0], mean_of_anchors + 0.5, 0.5);
+}
+
 TEST_F(TrainingWithAPartner, WorkThatOnlyTheOthersHaveAveragedIsNotSentAgain) {
   train();
   const StepRequest sent = training.begin({});

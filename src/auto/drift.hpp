@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "auto/sketch_trend.hpp"
+#include "base/provenance.hpp"
 
 namespace moshpit {
 
@@ -38,7 +39,7 @@ void renew_drift(double renewal, std::span<const float> latest, std::span<float>
 class Drift {
  public:
   // After each mean, with the change of so many local steps, which may be none.
-  void observe(const ChangeSketch& change, std::uint64_t steps, const Stride& group);
+  void observe(const ChangeSketch& change, std::uint64_t steps, const Tempo& group);
   void local_step_ended() { ++steps_; }
 
   bool is_measured() const { return is_measured_; }
@@ -66,6 +67,7 @@ class Drift {
   bool is_measured_ = false;
   std::uint64_t steps_ = 0;  // that no pull has answered
   bool is_kept_ = false;
+  double pulls_in_drift_ = 0;
 };
 
 }  // namespace moshpit

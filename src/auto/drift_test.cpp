@@ -1,5 +1,6 @@
 #include "auto/drift.hpp"
 
+#include <cmath>
 #include <gtest/gtest.h>
 
 #include "auto/host_pass.hpp"
@@ -21,7 +22,7 @@ double corrected_share(Drift& drift, float constant, std::uint64_t steps) {
       one = 0.9F * one + 0.1F * (static_cast<float>(random.normal()) + constant);
       change[i % change.size()] += one;
     }
-    drift.observe(change, steps, {.steps = static_cast<float>(steps)});
+    drift.observe(change, steps, {.stride = {.steps = static_cast<float>(steps)}});
     share += drift.order(true, 0).is_kept ? 1.0 / 500 : 0;
   }
   return share;
@@ -39,10 +40,24 @@ TEST(Drift, IsCorrectedOnlyWhileItIsMeasured) {
 TEST(Drift, IsMeasuredBetweenPeersThatTakeTurns) {
   Drift drift;
   for (int turn = 0; turn < 10; ++turn) {
-    drift.observe({8}, 8, {.change = {4}, .steps = 4});
-    drift.observe({}, 0, {.change = {-4}, .steps = 4});
+    drift.observe({8}, 8, {.stride = {.change = {4}, .steps = 4}});
+    drift.observe({}, 0, {.stride = {.change = {-4}, .steps = 4}});
   }
   EXPECT_TRUE(drift.order(true, 0).is_kept);
+}
+
+TEST(Drift, IsMeasuredInThreeWindowsIfItIsPlainOrOthersHaveIt) {
+  const auto is_measured = [](float cosine, bool others_drift) {
+    const Tempo group{.stride = {.steps = 16}, .drifts = others_drift};
+    Drift drift;
+    for (int window = 0; window < 2; ++window) drift.observe({1}, 16, group);
+    drift.observe({cosine, std::sqrt(1 - cosine * cosine)}, 16, group);
+    return drift.is_measured();
+  };
+  EXPECT_TRUE(is_measured(0.6F, false));
+  EXPECT_FALSE(is_measured(0.4F, false));
+  EXPECT_TRUE(is_measured(0.4F, true));
+  EXPECT_FALSE(is_measured(0.2F, true));
 }
 
 TEST(Drift, StopsAdvancingWithoutAverages) {
@@ -53,8 +68,19 @@ TEST(Drift, StopsAdvancingWithoutAverages) {
     for (int step = 0; step < steps; ++step) drift.local_step_ended();
     return drift.order(false, 0).advance;
   };
-  EXPECT_DOUBLE_EQ(advance_after(20), 1.75);
+  EXPECT_DOUBLE_EQ(advance_after(20), 2.2);
   EXPECT_DOUBLE_EQ(advance_after(1000), 3);
+}
+
+TEST(Drift, BeginsAsThePlainMeanOfItsPulls) {
+  Drift drift;
+  corrected_share(drift, 1, 20);
+  for (const double renewal : {1.0, 0.5, 1.0 / 3, 0.3, 0.3}) {
+    EXPECT_DOUBLE_EQ(drift.order(true, 0).renewal, renewal);
+    drift.pass_ended(drift.order(true, 0), 0);
+  }
+  drift.pass_ended({}, 0);
+  EXPECT_EQ(drift.order(true, 0).renewal, 1);
 }
 
 TEST(Drift, IsForgottenWhereItTurns) {

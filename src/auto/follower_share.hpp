@@ -30,8 +30,6 @@ class FollowerShare {
     double left = 1;
   };
 
-  void mix(const FollowerWork& work, double of_follower, double of_own, Packed& change);
-
   const FragmentShapes& shapes_;
   double weight_limit_;
   std::vector<Pending> pending_;

@@ -67,8 +67,9 @@ FragmentSet Timetable::fragments_due(Time now, bool is_outside) const {
     const OwnChange& change = changes_[fragment];
     start = std::max({start, now, earliest_turn(fragment)});
     // Drifts cancel only in a mean that has them all, so such work is packed early and often.
+    // After a turn that was late, the next one may come in half the time.
     const std::uint64_t latest = turns_[fragment].steps;
-    const bool is_expected = change.steps_ahead() > (change.drifts() ? latest / 2 : 2 * latest) ||
+    const bool is_expected = change.steps_ahead() > (change.drifts() ? latest / 4 : 2 * latest) ||
                              change.steps_waiting() > 0;
     const bool has_room = !agreed_ || has_company() || ahead <= most_packed_alone;
     const bool is_near = is_outside ? ahead == 1 : has_room && (start <= horizon || is_expected);
@@ -205,6 +206,16 @@ double Timetable::last_weight(double samples) const {
   if (!drifts()) return samples;
   if (usual <= 0) return latest_batch();
   return usual / std::max(1.0, cadence().value_or(Cadence()).period_in_steps());
+}
+
+// A turn's work is half a period old on average.
+double Timetable::tail_share() const {
+  const std::uint64_t now = position_.steps();
+  const std::uint64_t last = is_at_the_end() ? now : position_.last_step();
+  if (!drifts() || !has_company() || last == 0) return 1;
+  const double period = cadence().value_or(Cadence()).period_in_steps();
+  const auto left = static_cast<double>(last - std::min(now, last));
+  return std::min(1.0, (left + period / 2) / steps_of_the_end(last, period));
 }
 
 // Turns that take no work still count the samples, until they could hold up the last average.

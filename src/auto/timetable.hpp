@@ -68,6 +68,8 @@ class Timetable {
   bool may_be_last_pack() const;
   // Of so many samples in the last average.
   double last_weight(double samples) const;
+  // Of a turn that begins now (tail_average.hpp).
+  double tail_share() const;
   // For the caller to end its batch, and to pack its last work.
   Duration wait_before_closing() const;
   void turn_ended(const StepOutcome& outcome, Duration computing);

@@ -36,6 +36,38 @@ TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
   EXPECT_TRUE(timetable.fragments_due(Time{} + 2s, false)[0]);
 }
 
+// A mean without its change would move by all of the others' drift.
+TEST(Timetable, APeerThatDriftsHasWorkWaitingForATurnThatComesEarly) {
+  RunPlan plan;
+  plan.mode = TrainingMode::automatic;
+  plan.fragments = 1;
+  plan.overlap = 100;
+  std::vector changes{OwnChange({}, {}, {})};
+  OwnChange& change = changes[0];
+  Timetable timetable(plan, changes, 0);
+  for (int window = 0; window < 5; ++window)
+    change.drift().observe({1}, 16, {.stride = {.steps = 16}});
+  for (int step = 0; step < 14; ++step) change.local_step_ended();
+  change.end_pass({PassOrder::Kind::pack}, {});
+  timetable.turn_begins(0, {});
+  change.take_work();
+  Review review;
+  review.provenance.tempo.emplace().costs = {.sending = 60, .has_company = true};
+  StepOutcome outcome;
+  outcome.report.rounds.resize(1);
+  outcome.review = std::make_shared<const Review>(review);
+  timetable.turn_ended(outcome, 0s);
+
+  std::vector<int> packed_after;
+  for (int step = 1; step <= 6; ++step) {
+    change.local_step_ended();
+    if (timetable.fragments_due(Time{} + 1s, false).none()) continue;
+    change.end_pass({PassOrder::Kind::pack}, {});
+    packed_after.push_back(step);
+  }
+  EXPECT_EQ(packed_after, (std::vector{4, 5, 6}));
+}
+
 TEST(Timetable, ALonePeerPacksOnlyTheNextFewFragments) {
   for (const bool has_company : {false, true}) {
     RunPlan plan;

@@ -77,6 +77,8 @@ StepRequest Turns::begin(const Order& order) {
 
 StepRequest Turns::begin_change(Step& step) {
   const std::uint32_t fragment = step.fragment;
+  // On a straight path a tail average would only lag.
+  step.order.tail_share = std::lerp(step.order.tail_share, 1.0, rule(fragment).straightness());
   const std::uint64_t steps =
       step.order.saves_work ? 0 : local_.changes()[fragment].steps_waiting();
   step.local_steps = steps;
@@ -101,6 +103,9 @@ StepRequest Turns::begin_change(Step& step) {
     submission.carry = is_plain ? Carry() : parts_[fragment].rule.carry();
   submission.overlaps = is_under_way();
   std::optional<Tempo>& tempo = submission.provenance.tempo = step.order.tempo;
+  if (step.work && !tempo)
+    parts_[fragment].tail.finish(shapes_.chunks(fragment), step.work->change,
+                                 step.order.tail_share);
   submission.change =
       step.work ? step.work->change : packed_zeros(shapes_.chunks(fragment), Codec::int1);
   StepRequest request{.what = Averaged::change,
@@ -264,12 +269,13 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
     part.rule.observe(tempo->stride, tempo->position, step.order.last_position);
   }
   replica_.add_mean(step.fragment, review.mean);
+  if (step.order.tempo)
+    part.tail.add(shapes_.chunks(step.fragment), review.mean, step.order.tail_share);
   passed_ += review.mean.elements;
   const bool is_merged = follows_rule && counts && !review.is_behind;
   if (review.is_outside || step.order.edit != EditRole::none) change.drift() = {};
   if (follows_rule)
-    change.drift().observe(step.work ? step.work->fresh : ChangeSketch(), step.local_steps,
-                           tempo->stride);
+    change.drift().observe(step.work ? step.work->fresh : ChangeSketch(), step.local_steps, *tempo);
   Packed taken;
   if (step.work && had_weight)
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);
@@ -359,6 +365,7 @@ void Turns::discard_work(bool is_broken) {
 void Turns::anchors_loaded(bool keeps_work) {
   for (std::uint32_t i = 0; i < parts_.size(); ++i) {
     local_.hold(i, false);
+    parts_[i].tail = {};
     local_.changes()[i].anchor_jumped(replica_.anchor(i));
     if (keeps_work) continue;
     parts_[i].missed_samples = 0;

@@ -14,6 +14,7 @@
 #include "auto/local_model.hpp"
 #include "auto/replica.hpp"
 #include "auto/script_edit.hpp"
+#include "auto/tail_average.hpp"
 #include "auto/update_rule.hpp"
 #include "train/warnings.hpp"
 
@@ -41,6 +42,7 @@ class Turns {
     bool saves_work = false;       // it contributes a change of zero
     EditRole edit = EditRole::none;
     std::uint64_t last_position = 0;  // as Position::last_step()
+    double tail_share = 1;            // as in TailAverage
   };
 
   // The arguments outlive it.
@@ -68,6 +70,7 @@ class Turns {
  private:
   struct Part {
     UpdateRule rule{};
+    TailAverage tail{};
     std::optional<Magnitude> update{};  // the latest one that was not zero
     std::uint64_t steps_begun = 0;  // local ones in steps that are under way, or came to nothing
     double missed_samples = 0;      // as in Provenance

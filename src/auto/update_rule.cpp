@@ -95,10 +95,14 @@ Carry UpdateRule::carry() const {
 
 // A mean arrives about a third of a period late, and correcting its errors takes another period.
 // Most of a short run still averages.
+double steps_of_the_end(std::uint64_t last_position, double period) {
+  return std::min(std::max(4 * period / 3, steps_of_correction),
+                  static_cast<double>(last_position) / 8);
+}
+
 bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period) {
-  const auto last = static_cast<double>(last_position);
-  const double saved = std::min(std::max(4 * period / 3, steps_of_correction), last / 8);
-  return last > 0 && static_cast<double>(position) >= last - saved;
+  const double first = static_cast<double>(last_position) - steps_of_the_end(last_position, period);
+  return last_position > 0 && static_cast<double>(position) >= first;
 }
 
 }  // namespace moshpit

@@ -27,11 +27,13 @@
 // 7. The last average is exact, so the ones just before it would only add errors that training has
 //    no time to correct. They take no work, and the owners drop their residuals, for which
 //    training has made up by then.
-// 8. A peer whose data differ from the others' takes its pull in advance (drift.hpp).
+// 8. A peer whose data differ from the others' takes its pull in advance (drift.hpp). Such peers
+//    go on averaging to the end, and the run ends at a tail average (tail_average.hpp).
 //
 // UpdateRule measures the lead of one fragment. A lone peer has none. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "auto/sketch_trend.hpp"
@@ -58,6 +60,8 @@ class UpdateRule {
   Carry carry() const;
   // How many times as far the fleet moves as it would with the plain mean.
   double gain() const { return gain_; }
+  // From 0 if the means swing, to 1 if they keep their direction.
+  double straightness() const { return std::clamp(straightness_.value(), 0.0, 1.0); }
 
  private:
   double straightness_with(const Stride& group);
@@ -72,7 +76,9 @@ class UpdateRule {
   double renewal_ = 1;       // the share of the momentum that a turn replaces
 };
 
-// Whether a step at this position is to take no work. `period` is in steps.
+// The last steps of a run, whose rounding errors training cannot correct. `period` is in steps.
+double steps_of_the_end(std::uint64_t last_position, double period);
+// Whether a step at this position is among them, and so is to take no work.
 bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period);
 
 }  // namespace moshpit

@@ -48,7 +48,7 @@ inline constexpr double largest_emphasis = 4;
 
 // What the peers of an auto run tell each other. Each round combines it over the group.
 struct Tempo {
-  Costs costs;
+  Costs costs{};
   Codec codec = Codec::int1;   // of this step's mean; the group takes the coarsest
   std::uint64_t position = 0;  // the run's optimizer steps; the group takes the most
   Stride stride{};

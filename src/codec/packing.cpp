@@ -181,4 +181,16 @@ PackedChunk reduce(const ChunkShape& shape, std::span<const WeightedChunk> chunk
   return packer.finish();
 }
 
+void mix_packed(std::span<const ChunkShape> shapes, Packed& own, double of_own, const Packed& other,
+                double of_other, std::uint32_t& seed) {
+  for (std::size_t i = 0; i < own.chunks.size(); ++i) {
+    PackedChunk& mine = own.chunks[i];
+    const PackedChunk theirs = other.at(i);
+    std::vector terms{WeightedChunk{mine.codec, mine.bytes.view(), of_own}};
+    if (!theirs.bytes.view().empty())
+      terms.push_back({theirs.codec, theirs.bytes.view(), of_other});
+    mine = reduce(shapes[i], terms, {mine.codec, ++seed});
+  }
+}
+
 }  // namespace moshpit

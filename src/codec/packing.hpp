@@ -56,4 +56,9 @@ struct Reduction {
 PackedChunk reduce(const ChunkShape& shape, std::span<const WeightedChunk> chunks,
                    const Reduction& how);
 
+// own = of_own * own + of_other * other, in the codec of `own`. What `other` lacks counts as zero.
+// Each chunk advances the seed.
+void mix_packed(std::span<const ChunkShape> shapes, Packed& own, double of_own, const Packed& other,
+                double of_other, std::uint32_t& seed);
+
 }  // namespace moshpit
