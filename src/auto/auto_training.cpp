@@ -61,8 +61,8 @@ EditRole AutoTraining::edit_role(std::uint64_t step) const {
 }
 
 // A mean over the time before and after an edit would dilute it.
-double AutoTraining::tail_share(EditRole edit) const {
-  return edit == EditRole::none ? timetable_.tail_share() : 1;
+double AutoTraining::tail_share(std::uint64_t step) const {
+  return edit_.role_in(step, true) == EditRole::none ? timetable_.tail_share() : 1;
 }
 
 Codec AutoTraining::codec_for(std::uint32_t fragment, Time now) const {
@@ -176,7 +176,7 @@ StepRequest AutoTraining::begin(const Run& run) {
                        .saves_work = edit == EditRole::none ? timetable_.saves_work() : abstains,
                        .edit = edit,
                        .last_position = timetable_.position().last_step(),
-                       .tail_share = tail_share(edit)});
+                       .tail_share = tail_share(step)});
 }
 
 void AutoTraining::prepare_end_of_turn(const StepOutcome& outcome) {
@@ -256,13 +256,13 @@ std::optional<StepRequest> AutoTraining::begin_closing(Run run) {
   const bool others_began = run.newest_step > steps_begun() && step != plan_.steps;
   const double samples = timetable_.latest_batch() * std::max(1.0, steps);
   const double weight = timetable_.last_weight(samples);
-  const EditRole edit = edit_role(turns_.latest_step() + 1);
+  const std::uint64_t next = turns_.latest_step() + 1;
   StepRequest request = turns_.begin({.step = step,
                                       .others_began = others_began,
                                       .samples = weight,
                                       .other_samples = std::max(0.0, samples - weight),
-                                      .edit = edit,
-                                      .tail_share = tail_share(edit)});
+                                      .edit = edit_role(next),
+                                      .tail_share = tail_share(next)});
   request.unhurried = true;
   return request;
 }

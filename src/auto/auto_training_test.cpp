@@ -92,31 +92,6 @@ TEST_F(TrainingWithAPartner, TheClosingStepsGetTheWorkOfALastAverageThatFailed) 
   EXPECT_NEAR(closing.values[0], 1, 0.02);
 }
 
-TEST_F(TrainingWithAPartner, PeersThatDriftEndAtTheMeanOfTheirLastAnchors) {
-  constexpr std::uint64_t last_steps = 20;
-  training.start();
-  double mean_of_anchors = 0;
-  for (std::uint64_t step = 1; step <= 1000; ++step) {
-    training.add_batch(samples, {});
-    if (step == 1000) break;
-    training.hand_over_all({});
-    StepOutcome outcome = outcome_of(training.begin({}), true);
-    Review review = *outcome.review;
-    review.provenance.tempo =
-        Tempo{.costs = {.local_step = 1, .has_company = true}, .drifts = true};
-    outcome.review = std::make_shared<const Review>(std::move(review));
-    training.end_turn(std::move(outcome), {});
-    if (step >= 1000 - last_steps) mean_of_anchors += training.state_to_offer()[0][0] / last_steps;
-  }
-  ASSERT_GT(training.state_to_offer()[0][0], mean_of_anchors + 5);
-  training.hand_over_last_work({});
-  training.prepare_closing();
-  const Time now{};
-  training.settle(
-      outcome_of(training.begin_closing({training.plan().steps, false, now}).value(), true));
-  EXPECT_NEAR(training.state_to_offer()[0][0], mean_of_anchors + 0.5, 0.5);
-}
-
 TEST_F(TrainingWithAPartner, WorkThatOnlyTheOthersHaveAveragedIsNotSentAgain) {
   train();
   const StepRequest sent = training.begin({});
@@ -254,6 +229,91 @@ TEST_F(TrainingWithAPartner, APreparedMeanCountsOnceAndOnlyWhenItsTurnEnds) {
   EXPECT_EQ(anchor(), 0);
   training.end_turn(std::move(outcome), {});
   EXPECT_NEAR(anchor(), 1, 0.01);
+}
+
+// Each local step has a turn, and the group says that it drifts.
+class DriftingWithAPartner : public TrainingWithAPartner {
+ protected:
+  static constexpr std::uint64_t last_steps = 20;
+
+  void average_until(std::uint64_t last) {
+    training.start();
+    for (std::uint64_t step = 1; step <= last; ++step) {
+      training.add_batch(samples, {});
+      training.hand_over_all({});
+      StepOutcome outcome = outcome_of(training.begin({}), true);
+      Review review = *outcome.review;
+      review.provenance.tempo =
+          Tempo{.costs = {.local_step = 1, .has_company = true}, .drifts = true};
+      outcome.review = std::make_shared<const Review>(std::move(review));
+      training.end_turn(std::move(outcome), {});
+      if (step >= 1000 - last_steps) mean_of_anchors += anchor() / last_steps;
+    }
+  }
+
+  StepRequest last_average() {
+    training.prepare_closing();
+    const Time now{};
+    return training.begin_closing({training.plan().steps, false, now}).value();
+  }
+
+  void make_last_step() {
+    training.add_batch(samples, {});
+    training.hand_over_last_work({});
+    training.settle(outcome_of(last_average(), true));
+  }
+
+  double anchor() { return training.state_to_offer()[0][0]; }
+
+  double mean_of_anchors = 0;
+};
+
+TEST_F(DriftingWithAPartner, TheRunEndsAtTheMeanOfItsLastAnchors) {
+  average_until(999);
+  ASSERT_GT(anchor(), mean_of_anchors + 5);
+  make_last_step();
+  EXPECT_NEAR(anchor(), mean_of_anchors + 0.5, 0.5);
+}
+
+TEST_F(DriftingWithAPartner, APeerWithoutLastWorkSendsTheTailAverageToo) {
+  average_until(999);
+  training.settle(outcome_of(last_average(), true));
+  EXPECT_NEAR(anchor(), mean_of_anchors + 0.5, 0.5);
+}
+
+TEST_F(DriftingWithAPartner, TheTailAverageIsNotRoundedLikeWorkThatWaits) {
+  average_until(998);
+  training.add_batch(samples, {});
+  training.hand_over_all({});
+  EXPECT_EQ(last_average().submission->change.chunks[0].codec, training.plan().codec);
+}
+
+TEST_F(DriftingWithAPartner, ALastAverageThatComesBackKeepsTheTailAverage) {
+  average_until(999);
+  training.add_batch(samples, {});
+  training.hand_over_last_work({});
+  last_average();
+  training.settle({});
+  training.settle(outcome_of(last_average(), true));
+  EXPECT_NEAR(anchor(), mean_of_anchors + 0.5, 0.5);
+}
+
+TEST_F(DriftingWithAPartner, ALateEditArrivesWhole) {
+  average_until(999);
+  const double before = anchor();
+  for (float& weight : weights) weight += 100;
+  training.weights_edited();
+  make_last_step();
+  EXPECT_GT(anchor(), before + 99);
+}
+
+TEST_F(DriftingWithAPartner, ARunThatIsEndedEarlyStaysNearItsSharedWeights) {
+  average_until(100);
+  const double before = anchor();
+  for (float& weight : weights) weight += 10;
+  training.end_run();
+  make_last_step();
+  EXPECT_NEAR(anchor(), before, 1);
 }
 
 }  // namespace

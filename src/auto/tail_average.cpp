@@ -1,7 +1,5 @@
 #include "auto/tail_average.hpp"
 
-#include <utility>
-
 #include "codec/packing.hpp"
 
 namespace moshpit {
@@ -15,8 +13,12 @@ void TailAverage::add(std::span<const ChunkShape> shapes, const Packed& mean, do
   mix_packed(shapes, beyond_, 1, mean, 1 - share, seed_);
 }
 
-void TailAverage::finish(std::span<const ChunkShape> shapes, Packed& work, double share) {
-  if (share < 1) mix_packed(shapes, work, share, std::exchange(beyond_, {}), -1, seed_);
+Packed TailAverage::last_change(std::span<const ChunkShape> shapes, const Packed& work,
+                                double share, Codec codec) {
+  Packed change = packed_zeros(shapes, codec);
+  mix_packed(shapes, change, 1, work, share, seed_);
+  mix_packed(shapes, change, 1, beyond_, -1, seed_);
+  return change;
 }
 
 }  // namespace moshpit

@@ -16,8 +16,9 @@ class TailAverage {
  public:
   // The anchor has moved by this mean. With a share of 1, the last steps have not begun.
   void add(std::span<const ChunkShape> shapes, const Packed& mean, double share);
-  // Turns the last work into what leads from the anchor to the tail average.
-  void finish(std::span<const ChunkShape> shapes, Packed& work, double share);
+  // What leads from the anchor to the tail average, given the last work, which may be empty.
+  Packed last_change(std::span<const ChunkShape> shapes, const Packed& work, double share,
+                     Codec codec);
 
  private:
   Packed beyond_;  // how far the anchor has gone beyond it

@@ -208,7 +208,8 @@ double Timetable::last_weight(double samples) const {
   return usual / std::max(1.0, cadence().value_or(Cadence()).period_in_steps());
 }
 
-// A turn's work is half a period old on average.
+// A turn's work is half a period old on average. After an early end it counts little too, because
+// peers that stop at different times do not cancel each other's drift.
 double Timetable::tail_share() const {
   const std::uint64_t now = position_.steps();
   const std::uint64_t last = is_at_the_end() ? now : position_.last_step();

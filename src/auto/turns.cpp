@@ -103,9 +103,11 @@ StepRequest Turns::begin_change(Step& step) {
     submission.carry = is_plain ? Carry() : parts_[fragment].rule.carry();
   submission.overlaps = is_under_way();
   std::optional<Tempo>& tempo = submission.provenance.tempo = step.order.tempo;
-  if (step.work && !tempo)
-    parts_[fragment].tail.finish(shapes_.chunks(fragment), step.work->change,
-                                 step.order.tail_share);
+  if (!tempo && step.order.tail_share < 1) {
+    PackedWork& work = step.work ? *step.work : step.work.emplace();
+    work.change = parts_[fragment].tail.last_change(shapes_.chunks(fragment), work.change,
+                                                    step.order.tail_share, plan_.codec);
+  }
   submission.change =
       step.work ? step.work->change : packed_zeros(shapes_.chunks(fragment), Codec::int1);
   StepRequest request{.what = Averaged::change,
