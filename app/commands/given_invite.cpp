@@ -1,9 +1,13 @@
 #include "app/commands/given_invite.hpp"
 
 #include <CLI/CLI.hpp>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
 #include <utility>
 
 #include "moshpit/lifecycle.hpp"
+#include "system/paths.hpp"
 
 namespace moshpit {
 
@@ -32,6 +36,19 @@ Result<Invite> required_invite(const std::string& argument, const std::string& f
   return Error(ErrorCode::invalid_argument,
                "An invite is required: set MOSHPIT_INVITE, pass --invite-file FILE, or give it as "
                "the first argument.");
+}
+
+Result<Invite> invite_to_watch(const std::string& argument, const std::string& file) {
+  const std::filesystem::path folder = native_path(argument);
+  std::error_code ignored;
+  if (!std::filesystem::is_directory(folder, ignored)) return required_invite(argument, file);
+  std::string first_word;
+  std::ifstream(folder / "invite") >> first_word;
+  if (!first_word.empty()) return Invite::parse(first_word);
+  return Error(ErrorCode::invalid_argument,
+               "The folder " + argument +
+                   " has no invite that this user can read. Name the run= folder of a run that has "
+                   "started, or give the run's invite.");
 }
 
 }  // namespace moshpit

@@ -18,5 +18,7 @@ void declare_invite_file(CLI::App& command, std::string& file);
 // Nothing if there is none in any of the three places.
 Result<std::optional<Invite>> given_invite(const std::string& argument, const std::string& file);
 Result<Invite> required_invite(const std::string& argument, const std::string& file);
+// The argument may also be a run's shared folder.
+Result<Invite> invite_to_watch(const std::string& argument, const std::string& file);
 
 }  // namespace moshpit

@@ -9,7 +9,7 @@
 namespace moshpit {
 
 inline Result<Peer> join_as_watcher(const std::string& argument, const std::string& file) {
-  const auto invite = required_invite(argument, file);
+  const auto invite = invite_to_watch(argument, file);
   if (!invite) return invite.error();
   PeerOptions watcher;
   watcher.outbound_only = true;

@@ -154,6 +154,15 @@ class PremadeInvite(ProgramTest):
             self.member(*self.command, "--lr", "0.01", "--min-peers", "2").next("member")
             self.refused(run("join", *options, "--checkpoints", saved), "ahead of this run")
 
+    def test_status_finds_the_invite_in_a_shared_folder(self):
+        self.refused(run("status", self.folder), str(self.folder), "no invite")
+        invite = run("invite", "new", free_address()).stdout.strip()
+        with mock.patch.dict(os.environ, MOSHPIT_INVITE=invite):
+            self.member(*self.command).next("member")
+        (self.folder / "invite").write_text(f"{invite} 0123abcd 1700000000000000000")
+        status = run("status", self.folder)
+        self.assertEqual(status.returncode, 0, status.stderr)
+
     def test_a_missing_or_wrong_invite_is_named(self):
         file = self.folder / "invite"
         self.refused(run("invite", "new", "0.0.0.0:4000"), "0.0.0.0:4000")
