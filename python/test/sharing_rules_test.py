@@ -4,12 +4,14 @@
 import collections
 import heapq
 import unittest
+from unittest import mock
 
 import torch
 from moshpit._data.board import Company
 from moshpit._data.division import Division, Part
 from moshpit._data.lanes import Lanes
 from moshpit._data.ledger import Choice, Layout, Ledger
+from moshpit._data.pace import Pace
 from moshpit._data.passes import SampleOrder
 from moshpit._data.shuffle import Shuffle
 from moshpit._step.clipping import Clipper, Gradients
@@ -150,6 +152,22 @@ class Dividing(unittest.TestCase):
             division.step_ended(before.samples, before.samples)
             division.choose(throughput, False)
         self.assertEqual((before, division.part), ((1, 4), (2, 8)))
+
+    def test_a_part_that_is_only_tried_is_not_announced(self):
+        def said(seconds):
+            reader = mock.Mock(shared=mock.Mock(size=16, whole_size=16))
+            feed = mock.Mock(readers_in_use=lambda: [reader])
+            feed.board.company.throughput = 2
+            pace = Pace(feed, torch.nn.Identity(), keeps_batch=True)
+            with mock.patch("moshpit._data.pace.logger") as logger:
+                for _ in range(20):
+                    reader.used = [reader.shared.size / 16]
+                    pace.step_begins()
+                    pace.step_ended(seconds(reader.shared.size), False)
+            return [call.args[1] for call in logger.info.call_args_list]
+
+        self.assertEqual(said(float), [50])
+        self.assertEqual(said(lambda _: 1), [])
 
 
 class Places(unittest.TestCase):

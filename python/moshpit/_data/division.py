@@ -54,6 +54,9 @@ class Division:
         self.part = part
         return part
 
+    def is_on_trial(self) -> bool:
+        return self._time_of(self.part) is None
+
     def _is_faster(self, part: Part, before: float, smaller: Part, after: Optional[float]) -> bool:
         """A part that has not been timed is tried."""
         return after is None or after <= before * (smaller.samples / part.samples) ** _SHORTER

@@ -64,7 +64,7 @@ class Pace:
         for reader in self._readers:
             if (shared := reader.shared) and shared.whole_size:
                 shared.size = max(1, shared.whole_size * part.size // whole.size)
-        if part != whole and part not in self._said:
+        if part != whole and part not in self._said and not self._division.is_on_trial():
             self._said.add(part)
             logger.info("To keep the script's batch, this machine now takes %.0f %% of it.",
                         100 * part.samples / whole.samples)
