@@ -73,6 +73,19 @@ def logged(result, key, of="epoch"):
 
 
 class Transformers(OptimizerRuns):
+    def test_the_progress_bar_ends_full_although_others_have_made_half_of_the_steps(self):
+        def bar_at_the_end(folder):
+            bar = mock.Mock(n=0, total=None)
+            bar.update = lambda steps: setattr(bar, "n", bar.n + steps)
+            with mock.patch("transformers.trainer_callback.tqdm", return_value=bar):
+                train(folder, 2, {"share_epochs": True}, 0.01, [transformers.ProgressCallback()])
+            return bar.n, bar.total
+
+        folder = self.folder()
+        for peer in [self.fork(bar_at_the_end, folder) for _ in range(2)]:
+            made, total = peer.result()
+            self.assertEqual(total, made)
+
     def together(self, *machines, **common):
         folder = self.folder()
         peers = [self.fork(lambda own: train(folder, len(machines), **common, **own), one)

@@ -11,6 +11,7 @@ from typing import Any, Callable, Optional, TypeVar, cast
 from torch import Tensor
 from transformers import (
     EarlyStoppingCallback,
+    ProgressCallback,
     TrainerCallback,
     TrainerControl,
     TrainerState,
@@ -179,6 +180,9 @@ class TransformersRun(TrainerCallback):
         if self._epochs.is_as_without_run and state.global_step >= self._epochs.alone.steps:
             self.optimizer._end_run()
         state.max_steps = state.global_step + self._steps_left()
+        for one in self._trainer.callback_handler.callbacks:
+            if isinstance(one, ProgressCallback) and one.training_bar is not None:
+                one.training_bar.total = state.max_steps  # the others make some of the steps
         self._epochs.step_ended()
         micro_batches = self.optimizer._pace.micro_batches
         if self._shared_epochs and micro_batches != args.gradient_accumulation_steps:
