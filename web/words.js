@@ -30,6 +30,7 @@ export const duration = orUnknown((seconds) => {
 export const shortTime = orUnknown((seconds) =>
   seconds > 0 && seconds < 1 ? `${Math.round(1000 * seconds)} ms` : `${amount(seconds)} s`);
 export const roundTime = (rounds) => shortTime(rounds && rounds.matching + rounds.reducing);
+export const completeShare = (rounds) => percent(rounds && rounds.complete_share);
 
 export const dayFormat = new Intl.DateTimeFormat("en", { month: "short", day: "numeric" });
 export const clockFormat = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });

@@ -42,6 +42,21 @@ OVERFLOWING = """[...document.querySelectorAll("html, header, .card, .scrolls, t
   .filter((one) => one.scrollWidth > one.clientWidth + 1)
   .map((one) => `${one.tagName} ${one.id} ${one.className}`)"""
 
+# What a program does with the modules that 0.4.0 served.
+DRAW_WITH_RELEASED_MODULES = """Promise.all([import("/curve.js"), import("/lists.js"),
+                                  fetch("/run.json").then((answer) => answer.json())])
+  .then(([curve, lists, run]) => {
+    const count = (draw, what) => {
+      const parent = document.createElement("div");
+      draw(parent, what);
+      return parent.childElementCount;
+    };
+    const moments = [[0, 4, 2, 3, 4], [9, 4, 1, 2, 3]];
+    window.drawn = [count(curve.drawCurve, moments) > 0, count(lists.drawMembers, run.members),
+                    count(lists.drawHelpers, run.helpers), count(lists.drawEvents, run),
+                    count(lists.drawFindings, run.findings)];
+  })"""
+
 
 class PageFiles(SimpleHTTPRequestHandler):
     """Serves web/ with the real server's security headers, and the server's `run`."""
@@ -117,6 +132,14 @@ class PageInBrowser(unittest.TestCase):
         for part in ("members", "sites", "contributors", "events", "findings", "helpers"):
             self.assertIn(MARKUP, self.texts("#" + part)[0], part)
         self.assertEqual([url for url in self.browser.requests() if self.url not in url], [])
+
+    def test_released_modules_still_draw(self) -> None:
+        run = made_up_run(4, MARKUP)
+        self.open(run)
+        self.browser.value(DRAW_WITH_RELEASED_MODULES)
+        self.browser.wait_for("window.drawn")
+        lengths = [len(run[key]) for key in ("members", "helpers", "events", "findings")]
+        self.assertEqual(self.browser.value("window.drawn"), [True, *lengths])
 
     def test_4_peers_on_a_desktop(self) -> None:
         self.check_auto_run(4, DESKTOP)
