@@ -1,5 +1,5 @@
-// Codecs: how the values of a round are written while they travel. Sums are always fp64, and all
-// members of a group hold the same result bytes with every codec.
+// Codecs: how the values of a round are written while they travel. All members of a group hold the
+// same result bytes with every codec. docs/reference/codecs.md has the precision of the sums.
 #pragma once
 
 #include <cstdint>
