@@ -42,10 +42,11 @@ bool MomentSharing::is_due() const {
          (is_asked_ || (is_affordable && position_ >= shared_at_ + steps_between_shares));
 }
 
-void MomentSharing::submit(Submission& submission, double weight) const {
+void MomentSharing::submit(Submission& submission, double weight) {
   if (!model_.second_moments || !submission.provenance.tempo) return;
   Tempo& tempo = *submission.provenance.tempo;
   submission.moments = own_;
+  own_weight_ = own_.empty() ? 0 : weight;
   // A peer without weight would start a round in which nobody has any.
   tempo.moments = weight > 0 ? static_cast<std::uint32_t>(own_.size()) : 0;
   tempo.moment_scale = static_cast<float>(own_scale_);
@@ -55,6 +56,7 @@ void MomentSharing::submit(Submission& submission, double weight) const {
 
 void MomentSharing::step_ended(const Review& review) {
   const Tempo tempo = review.provenance.tempo.value_or(Tempo());
+  if (!tempo.costs.has_company) fisher_weights_ = {};
   if (!model_.second_moments || !tempo.costs.has_company) return;
   const auto steps = static_cast<double>(tempo.position - std::min(position_, tempo.position));
   emphasis_ *= std::pow(wanted_emphasis_ / emphasis_, steps / (steps + steps_of_emphasis));
@@ -62,19 +64,24 @@ void MomentSharing::step_ended(const Review& review) {
   for (const PackedChunk& chunk : review.mean.chunks) bytes_since_ += chunk.bytes.view().size();
   is_asked_ = review.moments.empty() && (is_asked_ || tempo.lacks_moments || tempo.moments > 0);
   if (review.moments.empty()) return;
-  if (review.moments.size() == model_.second_moments->summary.size())
-    take_mean(review.moments, tempo);
+  if (review.moments.size() == model_.second_moments->summary.size()) take_mean(review, tempo);
   own_ = {};
+  own_weight_ = 0;
   shared_at_ = position_;
   bytes_since_ = 0;
   has_shared_ = true;
 }
 
-void MomentSharing::take_mean(const Values& mean, const Tempo& group) {
+void MomentSharing::take_mean(const Review& review, const Tempo& group) {
+  const Values& mean = review.moments;
+  fisher_weights_ = {};
+  if (own_weight_ > 0 && own_weight_ < review.samples)
+    fisher_weights_ = {model_.second_moments->axes, own_, mean, own_weight_ / review.samples};
   const double of_mean = scale_of(mean);
   std::vector<float> taken = mean.copied();
   wanted_emphasis_ = 1;
-  const double usual = group.moment_scale;
+  // The median ignores the weights, and slow peers' moments are older and so larger.
+  const double usual = std::min<double>(group.moment_scale, of_mean);
   if (group.drifts && of_mean > 0 && of_mean <= largest_rise * usual) {
     const double scale = std::clamp(own_scale_, usual, largest_emphasis * largest_emphasis * usual);
     for (float& value : taken) value = static_cast<float>(value * (scale / of_mean));
@@ -117,7 +124,8 @@ std::span<const Magnified> MomentSharing::sensitive() {
 
 void MomentSharing::restart() {
   own_ = mean_ = {};
-  own_scale_ = 0;
+  own_weight_ = own_scale_ = 0;
+  fisher_weights_ = {};
   emphasis_ = wanted_emphasis_ = 1;
   has_shared_ = false;
 }

@@ -75,5 +75,10 @@ TEST(MomentSharing, WithDifferentDataLargeGradientsGiveWeightAndNotLongerSteps) 
   EXPECT_EQ(after_a_mean(1000, true, 1000, 250).second, 1) << "it sums its loss";
 }
 
+// Those of slow peers are older, and so larger while the loss falls.
+TEST(MomentSharing, LargeMomentsOfPeersWithLittleWeightDoNotShortenTheOthersSteps) {
+  EXPECT_EQ(after_a_mean(0.1F, true, 1000, 0.25F), std::pair(0.25F, 1.0F));
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -188,8 +188,7 @@ Tempo Timetable::tempo(std::uint32_t fragment, Time now) const {
 }
 
 bool Timetable::is_near_the_end() const {
-  const double period = cadence().value_or(Cadence()).period_in_steps();
-  return has_company() && saves_work_for_the_end(position_.steps(), position_.last_step(), period);
+  return has_company() && saves_work_for_the_end(position_.steps(), position_.last_step());
 }
 
 // Peers that drift would lose more without averages than they correct.
@@ -216,7 +215,7 @@ double Timetable::tail_share() const {
   if (!drifts() || !has_company() || last == 0) return 1;
   const double period = cadence().value_or(Cadence()).period_in_steps();
   const auto left = static_cast<double>(last - std::min(now, last));
-  return std::min(1.0, (left + period / 2) / steps_of_the_end(last, period));
+  return std::min(1.0, (left + period / 2) / steps_of_the_end(last));
 }
 
 // Turns that take no work still count the samples, until they could hold up the last average.

@@ -103,11 +103,7 @@ StepRequest Turns::begin_change(Step& step) {
     submission.carry = is_plain ? Carry() : parts_[fragment].rule.carry();
   submission.overlaps = is_under_way();
   std::optional<Tempo>& tempo = submission.provenance.tempo = step.order.tempo;
-  if (!tempo && step.order.tail_share < 1) {
-    PackedWork& work = step.work ? *step.work : step.work.emplace();
-    work.change = parts_[fragment].tail.last_change(shapes_.chunks(fragment), work.change,
-                                                    step.order.tail_share, plan_.codec);
-  }
+  if (!tempo && !is_plain) weigh_last_work(step);
   submission.change =
       step.work ? step.work->change : packed_zeros(shapes_.chunks(fragment), Codec::int1);
   StepRequest request{.what = Averaged::change,
@@ -125,6 +121,19 @@ StepRequest Turns::begin_change(Step& step) {
   }
   request.submission = std::make_shared<const Submission>(std::move(submission));
   return request;
+}
+
+void Turns::weigh_last_work(Step& step) {
+  Part& part = parts_[step.fragment];
+  const std::span<const ChunkShape> chunks = shapes_.chunks(step.fragment);
+  if (step.work) {
+    local_.moments().fisher_weights().apply(shapes_.range(step.fragment).begin, chunks,
+                                            step.work->change, plan_.codec);
+  }
+  if (step.order.tail_share == 1 && (!step.work || part.last_gain == 1)) return;
+  PackedWork& work = step.work ? *step.work : step.work.emplace();
+  work.change = part.tail.last_change(chunks, work.change, step.order.tail_share * part.last_gain,
+                                      plan_.codec);
 }
 
 // Rounding has left small values where this peer's weights were zero. If all peers restore the same
@@ -270,6 +279,7 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   if (follows_rule) {
     part.rule.observe(tempo->stride, tempo->position, step.order.last_position);
   }
+  if (!step.order.saves_work) part.last_gain = follows_rule ? part.rule.last_gain() : 1;
   replica_.add_mean(step.fragment, review.mean);
   if (step.order.tempo)
     part.tail.add(shapes_.chunks(step.fragment), review.mean, step.order.tail_share);
@@ -303,6 +313,7 @@ bool Turns::can_take_own_work(const Step& step) const {
 }
 
 void Turns::take_own_work(const Step& step) {
+  parts_[step.fragment].last_gain = 1;
   OwnChange& change = local_.changes()[step.fragment];
   if (!step.work || !can_take_own_work(step)) return change.step_failed();
   parts_[step.fragment].steps_begun = 0;

@@ -71,6 +71,7 @@ class Turns {
   struct Part {
     UpdateRule rule{};
     TailAverage tail{};
+    double last_gain = 1;               // the rule's, after the latest mean that had work of others
     std::optional<Magnitude> update{};  // the latest one that was not zero
     std::uint64_t steps_begun = 0;  // local ones in steps that are under way, or came to nothing
     double missed_samples = 0;      // as in Provenance
@@ -90,6 +91,7 @@ class Turns {
   };
 
   StepRequest begin_change(Step& step);
+  void weigh_last_work(Step& step);
   StepRequest begin_state(Step& step);
   Provenance inspect(Step& step, Magnitude estimates);
   Magnitude update_of_model(const Step& step);

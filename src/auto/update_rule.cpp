@@ -44,24 +44,27 @@ Stride UpdateRule::report(const ChangeSketch& change, std::uint64_t steps) {
   return {};
 }
 
-// Returns a running mean of the cosines between the group's means and the trend before each.
-double UpdateRule::straightness_with(const Stride& group) {
+// The gain for noise is a higher learning rate, so its exponent follows the cosines between the
+// means and their trend: 0 around a minimum and in any oscillation, and 1 on a straight path. In
+// noisy training that still progresses it is a half or more. At a half the mean gets one peer's
+// length, as Adam's step on all batches would. At long periods the running mean of the cosines
+// covers hundreds of steps, so more than a half needs the latest cosine too.
+double UpdateRule::exponent_for_noise(const Stride& group) {
+  const double along = dot(group.change, trend_.value());
   const double lengths =
       std::sqrt(dot(group.change, group.change) * dot(trend_.value(), trend_.value()));
-  if (lengths > 0) {
-    straightness_.add(dot(group.change, trend_.value()) / lengths,
-                      SketchTrend::age / group.fastest_steps);
-  }
   trend_.add(group.change, group.fastest_steps);
-  return lengths > 0 ? straightness_.value() : 0;
+  if (!(lengths > 0)) return 0;
+  const double latest = along / lengths;
+  const double beyond_chance =
+      straightness_.add(latest, SketchTrend::age / group.fastest_steps) - straightness_by_chance;
+  return std::min(std::sqrt(std::clamp(beyond_chance / straight_path, 0.0, 1.0)),
+                  std::max(1 - renewal_ / 2, latest / straight_path));
 }
 
 // Slow peers shorten the mean, and making up for that only restores the learning rate. Noise that
 // cancels between peers shortens it too: what is left of the ratio of the squared lengths says how
-// many periods of one peer the mean is worth (AdaScale, Johnson et al. 2020). That part of the gain
-// is a higher learning rate, so its exponent follows the cosine with the trend: 0 around a minimum
-// and in any oscillation, and 1 on a straight path. In noisy training that still progresses it is
-// a half or more. At a half the mean gets one peer's length, as Adam's step on all batches would.
+// many periods of one peer the mean is worth (AdaScale, Johnson et al. 2020).
 void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint64_t last_position) {
   if (group.steps <= 0) return;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
@@ -69,39 +72,41 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
   const double shortfall = of_mean > 0 ? std::max(1.0, of_fastest / of_mean) : 1;  // squared
   const double for_speed = std::clamp<double>(group.fastest_steps / group.steps, 1, shortfall);
   const double for_noise = std::max(1.0, shortfall / (for_speed * for_speed));
-  const double beyond_chance = straightness_with(group) - straightness_by_chance;
-  const double exponent = std::sqrt(std::clamp(beyond_chance / straight_path, 0.0, 1.0));
-  const double full = std::min(largest_gain, for_speed * std::pow(for_noise, exponent));
-
-  const auto steps = static_cast<double>(position);
-  const double memory = std::min(steps_of_momentum, share_of_the_past * steps);
+  const double memory =
+      std::min(steps_of_momentum, share_of_the_past * static_cast<double>(position));
   renewal_ = memory > group.fastest_steps ? group.fastest_steps / memory : 1;
+  const double full =
+      std::min(largest_gain, for_speed * std::pow(for_noise, exponent_for_noise(group)));
+
   // The bound comes before the lead takes its share, or a large fleet would give it everything.
   const double least = std::min(for_speed, full);
   const double warmth = warmth_at(position, last_position);
   gain_of_lead_ = std::pow(least * std::pow(full / least, renewal_), warmth);
   gain_ = std::pow(full, warmth);
+  // No noise builds up after the last average, so it gets twice the exponent. At a gain of 2, a
+  // weight at worst ends as far off as it was. After a short period it has the work of many turns.
+  const bool is_long = group.fastest_steps > steps_of_correction;
+  last_gain_ = is_long ? std::min(2.0, std::pow(full / least, 2 * warmth)) : 1;
 }
 
 // The owners' momentum reaches the weights only by the pull. After a long period, all of the way
 // would bring more rounding error than the peers' distance costs.
 Merge UpdateRule::merge() const { return {1 - renewal_ / 2, 1 - 1 / gain_of_lead_}; }
 
+// The lead multiplies the noise that is left in the weights, as it does any other part of a mean.
 Carry UpdateRule::carry() const {
-  return {.of_error = renewal_ * (1 - noise_left_in_weights / merge().pull),
+  return {.of_error = renewal_ * (1 - noise_left_in_weights / gain_of_lead_ / merge().pull),
           .of_sum = renewal_ * (1 / gain_of_lead_ - 1 / gain_),
           .of_residual = 1 - renewal_};
 }
 
-// A mean arrives about a third of a period late, and correcting its errors takes another period.
 // Most of a short run still averages.
-double steps_of_the_end(std::uint64_t last_position, double period) {
-  return std::min(std::max(4 * period / 3, steps_of_correction),
-                  static_cast<double>(last_position) / 8);
+double steps_of_the_end(std::uint64_t last_position) {
+  return std::min(steps_of_correction, static_cast<double>(last_position) / 8);
 }
 
-bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period) {
-  const double first = static_cast<double>(last_position) - steps_of_the_end(last_position, period);
+bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position) {
+  const double first = static_cast<double>(last_position) - steps_of_the_end(last_position);
   return last_position > 0 && static_cast<double>(position) >= first;
 }
 

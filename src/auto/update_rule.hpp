@@ -26,7 +26,8 @@
 //    stays in W - A for the next turn.
 // 7. The last average is exact, so the ones just before it would only add errors that training has
 //    no time to correct. They take no work, and the owners drop their residuals, for which
-//    training has made up by then.
+//    training has made up by then. In the last average, a peer counts more for the weights on
+//    which its data say more (fisher_weights.hpp).
 // 8. A peer whose data differ from the others' takes its pull in advance (drift.hpp). Such peers
 //    go on averaging to the end, and the run ends at a tail average (tail_average.hpp).
 //
@@ -60,11 +61,13 @@ class UpdateRule {
   Carry carry() const;
   // How many times as far the fleet moves as it would with the plain mean.
   double gain() const { return gain_; }
+  // For the work in the last average, which no lead can follow.
+  double last_gain() const { return last_gain_; }
   // From 0 if the means swing, to 1 if they keep their direction.
   double straightness() const { return std::clamp(straightness_.value(), 0.0, 1.0); }
 
  private:
-  double straightness_with(const Stride& group);
+  double exponent_for_noise(const Stride& group);
 
   TurnMean own_steps_;
   TurnMean own_squares_;
@@ -73,12 +76,13 @@ class UpdateRule {
   TurnMean straightness_;
   double gain_ = 1;
   double gain_of_lead_ = 1;  // the owners' momentum makes the rest
-  double renewal_ = 1;       // the share of the momentum that a turn replaces
+  double last_gain_ = 1;
+  double renewal_ = 1;  // the share of the momentum that a turn replaces
 };
 
-// The last steps of a run, whose rounding errors training cannot correct. `period` is in steps.
-double steps_of_the_end(std::uint64_t last_position, double period);
+// The last steps of a run, whose rounding errors training cannot correct.
+double steps_of_the_end(std::uint64_t last_position);
 // Whether a step at this position is among them, and so is to take no work.
-bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position, double period);
+bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position);
 
 }  // namespace moshpit

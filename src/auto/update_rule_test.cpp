@@ -92,6 +92,36 @@ TEST(UpdateRule, ItBacksOffAroundAMinimumAndInAnOscillation) {
   EXPECT_LT((RuleFleet{.noise = 2, .turns_back = true}.gain()), 1.05);
 }
 
+// At a long period, a running mean of the cosines would take hundreds of steps to show it.
+TEST(UpdateRule, WhenThePathBendsTheGainFallsAtOnceToOnePeersLength) {
+  UpdateRule rule;
+  for (int turn = 0; turn < 10; ++turn) rule.observe({{1}, 40, 40, 2}, 1000, 0);
+  EXPECT_NEAR(rule.gain(), 4, 1e-6);
+  rule.observe({{0, 1}, 40, 40, 2}, 1000, 0);
+  EXPECT_NEAR(rule.gain(), 2, 1e-6);
+}
+
+TEST(UpdateRule, TheLeadDoesNotMultiplyTheRoundingNoiseInTheWeights) {
+  const auto noise_with = [](float fastest_length) {
+    UpdateRule rule;
+    for (int turn = 0; turn < 10; ++turn) rule.observe({{1}, 40, 40, fastest_length}, 1000, 0);
+    return (1 - rule.carry().of_error) * rule.gain();
+  };
+  EXPECT_NEAR(noise_with(2), noise_with(1), 1e-6);
+}
+
+TEST(UpdateRule, OnlyNoiseAtALongPeriodLengthensTheLastAverage) {
+  const auto last_gain = [](const Stride& group) {
+    UpdateRule rule;
+    for (int turn = 0; turn < 10; ++turn) rule.observe(group, 1000, 0);
+    return rule.last_gain();
+  };
+  EXPECT_NEAR(last_gain({{1}, 40, 40, 1.1F}), std::pow(1.1, 4), 1e-6);
+  EXPECT_EQ(last_gain({{1}, 40, 40, 2}), 2);
+  EXPECT_EQ(last_gain({{1}, 4, 4, 2}), 1);
+  EXPECT_EQ(last_gain({.change = {1}, .steps = 20, .fastest_steps = 40, .fastest_length = 2}), 1);
+}
+
 TEST(UpdateRule, TheGainIsBounded) {
   EXPECT_NEAR((RuleFleet{.steps = std::vector<std::uint64_t>(64, 4), .noise = 6}.gain()), 6, 1e-3);
 }
@@ -144,16 +174,11 @@ TEST(UpdateRule, ANewcomerHasThePullOfTheOthers) {
   EXPECT_EQ(newcomer.merge().pull, member.merge().pull);
 }
 
-TEST(UpdateRule, TheLastPeriodSavesItsWork) {
-  EXPECT_FALSE(saves_work_for_the_end(959, 1000, 30));
-  EXPECT_TRUE(saves_work_for_the_end(960, 1000, 30));
-  EXPECT_FALSE(saves_work_for_the_end(69, 80, 30));
-  EXPECT_FALSE(saves_work_for_the_end(5, 0, 30));
-}
-
-TEST(UpdateRule, AShortPeriodLeavesTheOptimizerTimeToCorrectErrors) {
-  EXPECT_FALSE(saves_work_for_the_end(979, 1000, 4));
-  EXPECT_TRUE(saves_work_for_the_end(980, 1000, 4));
+TEST(UpdateRule, TheLastStepsSaveTheirWork) {
+  EXPECT_FALSE(saves_work_for_the_end(979, 1000));
+  EXPECT_TRUE(saves_work_for_the_end(980, 1000));
+  EXPECT_FALSE(saves_work_for_the_end(69, 80));
+  EXPECT_FALSE(saves_work_for_the_end(5, 0));
 }
 
 TEST(UpdateRule, ItDoesNotMatterWhichOfEqualPeersWasFastest) {
