@@ -25,6 +25,8 @@ constexpr std::size_t share_of_bytes = 10;
 constexpr double largest_rise = 25;
 // Weights that changed faster would throw the mean back and forth between peers that are far apart.
 constexpr double steps_of_emphasis = 40;
+// A new optimizer gets its whole weight after so many steps, or after as many as the run had made.
+constexpr std::uint64_t steps_of_a_new_optimizer = 100;
 
 double scale_of(std::span<const float> summary) {
   const double sum = std::accumulate(summary.begin(), summary.end(), 0.0);
@@ -56,8 +58,13 @@ void MomentSharing::submit(Submission& submission, double weight) {
 
 void MomentSharing::step_ended(const Review& review) {
   const Tempo tempo = review.provenance.tempo.value_or(Tempo());
-  if (!tempo.costs.has_company) fisher_weights_ = {};
-  if (!model_.second_moments || !tempo.costs.has_company) return;
+  if (!model_.second_moments) return;
+  if (!optimizer_began_at_) optimizer_began_at_ = tempo.position;
+  if (!tempo.costs.has_company) {
+    position_ = tempo.position;
+    fisher_weights_ = {};
+    return;
+  }
   const auto steps = static_cast<double>(tempo.position - std::min(position_, tempo.position));
   emphasis_ *= std::pow(wanted_emphasis_ / emphasis_, steps / (steps + steps_of_emphasis));
   position_ = tempo.position;
@@ -70,6 +77,14 @@ void MomentSharing::step_ended(const Review& review) {
   shared_at_ = position_;
   bytes_since_ = 0;
   has_shared_ = true;
+}
+
+float MomentSharing::emphasis() const {
+  const std::uint64_t began = optimizer_began_at_.value_or(0);
+  const std::uint64_t steps = std::min(began, steps_of_a_new_optimizer);
+  const std::uint64_t age = std::min(position_ - std::min(position_, began), steps);
+  return static_cast<float>(emphasis_ * static_cast<double>(age + 1) /
+                            static_cast<double>(steps + 1));
 }
 
 void MomentSharing::take_mean(const Review& review, const Tempo& group) {
@@ -128,6 +143,7 @@ void MomentSharing::restart() {
   fisher_weights_ = {};
   emphasis_ = wanted_emphasis_ = 1;
   has_shared_ = false;
+  optimizer_began_at_.reset();
 }
 
 }  // namespace moshpit

@@ -7,6 +7,9 @@
 // Where the data differ, a peer with larger gradients than most keeps the scale of its moments, and
 // asks for as much more weight: its emphasis. Its gradients count the same either way. But with
 // long steps and little weight it would fit its data by itself, far ahead of the fleet's model.
+//
+// A new optimizer's moments rest on few gradients, so its steps are long and biased. Beside older
+// ones, its emphasis therefore begins near zero.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +36,7 @@ class MomentSharing {
   void submit(Submission& submission, double weight);
   // Requires: the review has a tempo.
   void step_ended(const Review& review);
-  float emphasis() const { return static_cast<float>(emphasis_); }
+  float emphasis() const;
   // By the latest mean.
   const FisherWeights& fisher_weights() const { return fisher_weights_; }
 
@@ -63,6 +66,7 @@ class MomentSharing {
   double wanted_emphasis_ = 1;
   std::uint64_t position_ = 0;   // as the groups have agreed on it
   std::uint64_t shared_at_ = 0;  // likewise
+  std::optional<std::uint64_t> optimizer_began_at_;
   std::size_t bytes_since_ = 0;  // of the means since then
   bool has_shared_ = false;
   bool is_asked_ = false;

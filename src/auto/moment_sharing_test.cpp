@@ -80,5 +80,24 @@ TEST(MomentSharing, LargeMomentsOfPeersWithLittleWeightDoNotShortenTheOthersStep
   EXPECT_EQ(after_a_mean(0.1F, true, 1000, 0.25F), std::pair(0.25F, 1.0F));
 }
 
+TEST(MomentSharing, ANewOptimizerGetsItsWeightGraduallyUnlessTheRunIsNewToo) {
+  std::vector<float> summary(4);
+  TrainedModel model;
+  model.second_moments = {summary, [] {}, [] {}};
+  MomentSharing sharing(model);
+  const auto emphasis_at = [&](std::uint64_t position, bool has_company = true) {
+    Review review;
+    review.provenance.tempo = Tempo{.costs = {.has_company = has_company}, .position = position};
+    sharing.step_ended(review);
+    return sharing.emphasis();
+  };
+  EXPECT_EQ(emphasis_at(0, false), 1);
+  EXPECT_EQ(emphasis_at(500), 1);
+  sharing.restart();
+  EXPECT_LT(emphasis_at(1000), 0.02);
+  EXPECT_NEAR(emphasis_at(1050), 0.5, 0.01);
+  EXPECT_EQ(emphasis_at(1100, false), 1);
+}
+
 }  // namespace
 }  // namespace moshpit

@@ -56,6 +56,8 @@ TEST(Influence, EmphasisStaysWithinTheLimitAndAddsNoSamples) {
   EXPECT_EQ(granted(HUGE_VALF, 0.1), 4);
   EXPECT_EQ(granted(NAN, 1), 1);
   EXPECT_EQ(granted(3, 1, 3), 1);
+  EXPECT_EQ(granted(0.25, 1, 3), 0.25) << "anybody may ask for less";
+  EXPECT_EQ(granted(1e-40F, 1), least_emphasis);
 }
 
 TEST(Influence, TokensCountAsTheUsualBatchUnlessTwoMembersDisagree) {

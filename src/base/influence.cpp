@@ -119,8 +119,8 @@ Influence influence_of_follower(const Provenance& sponsor, std::uint16_t setup, 
 
 double emphasis_of(std::span<const Provenance> members, std::size_t member, double update_ratio) {
   const Provenance& own = members[member];
-  if (own.emphasis <= 1 || is_on_probation(own.strikes) || has_odd_setup(members, own.setup))
-    return 1;
+  if (own.emphasis <= 1) return std::max<double>(own.emphasis, least_emphasis);
+  if (is_on_probation(own.strikes) || has_odd_setup(members, own.setup)) return 1;
   const double room = update_ratio > 0 ? limit_of(members, member).limit / update_ratio : HUGE_VAL;
   return std::clamp(room, 1.0, std::min<double>(own.emphasis, largest_emphasis));
 }

@@ -45,6 +45,7 @@ inline constexpr double miscounted_batch_ratio = 100;
 
 // Of Provenance::emphasis. Beyond it, larger gradients make longer steps.
 inline constexpr double largest_emphasis = 4;
+inline constexpr double least_emphasis = 1.0 / 128;
 
 // What the peers of an auto run tell each other. Each round combines it over the group.
 struct Tempo {

@@ -97,7 +97,7 @@ void write_company(const Provenance& provenance, wire::Provenance& message) {
   message.set_settled_until(anchors.settled_until);
   message.set_spoilt_step(anchors.spoilt_step);
   message.set_missed_samples(provenance.missed_samples);
-  if (provenance.emphasis > 1) message.set_emphasis(provenance.emphasis);
+  if (provenance.emphasis != 1) message.set_emphasis(provenance.emphasis);
 }
 
 void read_company(const wire::Provenance& message, Provenance& provenance) {
@@ -106,7 +106,7 @@ void read_company(const wire::Provenance& message, Provenance& provenance) {
                         message.spoilt_step()};
   provenance.missed_samples =
       is_amount(std::abs(message.missed_samples())) ? message.missed_samples() : 0;
-  if (message.emphasis() > 1) provenance.emphasis = message.emphasis();
+  if (message.emphasis() > 0) provenance.emphasis = message.emphasis();
 }
 
 }  // namespace
