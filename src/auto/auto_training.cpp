@@ -60,15 +60,14 @@ EditRole AutoTraining::edit_role(std::uint64_t step) const {
   return timetable_.is_at_the_end() && role != EditRole::shares ? EditRole::none : role;
 }
 
-// A mean over the time before and after an edit would dilute it.
-double AutoTraining::tail_share(std::uint64_t step) const {
-  return edit_.role_in(step, true) == EditRole::none ? timetable_.tail_share() : 1;
+bool AutoTraining::has_edit(std::uint64_t step) const {
+  return edit_.role_in(step, true) != EditRole::none;
 }
 
 Codec AutoTraining::codec_for(std::uint32_t fragment, Time now) const {
   const bool needs_int1 = timetable_.agreed().value_or(Tempo()).costs.packs_on_device;
-  const bool has_edit = edit_role(turns_.latest_step() + 1) != EditRole::none;
-  return has_edit && !needs_int1 ? Codec::int4 : timetable_.codec_for(fragment, now);
+  const bool is_editing = edit_role(turns_.latest_step() + 1) != EditRole::none;
+  return is_editing && !needs_int1 ? Codec::int4 : timetable_.codec_for(fragment, now);
 }
 
 // The last change is sent in the plan's codec, because nothing sends its rounding error later.
@@ -176,7 +175,8 @@ StepRequest AutoTraining::begin(const Run& run) {
                        .saves_work = edit == EditRole::none ? timetable_.saves_work() : abstains,
                        .edit = edit,
                        .last_position = timetable_.position().last_step(),
-                       .tail_share = tail_share(step)});
+                       .tail_share = timetable_.tail_share(),
+                       .has_edit = has_edit(step)});
 }
 
 void AutoTraining::prepare_end_of_turn(const StepOutcome& outcome) {
@@ -262,7 +262,8 @@ std::optional<StepRequest> AutoTraining::begin_closing(Run run) {
                                       .samples = weight,
                                       .other_samples = std::max(0.0, samples - weight),
                                       .edit = edit_role(next),
-                                      .tail_share = tail_share(next)});
+                                      .tail_share = timetable_.tail_share(),
+                                      .has_edit = has_edit(next)});
   request.unhurried = true;
   return request;
 }

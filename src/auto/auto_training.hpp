@@ -125,7 +125,7 @@ class AutoTraining {
   void load(const RunState& state, bool keeps_work);
   bool has_agreed_on_end() const;
   EditRole edit_role(std::uint64_t step) const;
-  double tail_share(std::uint64_t step) const;
+  bool has_edit(std::uint64_t step) const;
   Codec codec_for(std::uint32_t fragment, Time now) const;
 
   RunPlan plan_;

@@ -1,6 +1,7 @@
 #include "auto/auto_training.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <gtest/gtest.h>
 #include <memory>
 #include <numeric>
@@ -243,8 +244,7 @@ class DriftingWithAPartner : public TrainingWithAPartner {
       training.hand_over_all({});
       StepOutcome outcome = outcome_of(training.begin({}), true);
       Review review = *outcome.review;
-      review.provenance.tempo =
-          Tempo{.costs = {.local_step = 1, .has_company = true}, .drifts = true};
+      review.provenance.tempo = group;
       outcome.review = std::make_shared<const Review>(std::move(review));
       training.end_turn(std::move(outcome), {});
       if (step >= 1000 - last_steps) mean_of_anchors += anchor() / last_steps;
@@ -265,6 +265,7 @@ class DriftingWithAPartner : public TrainingWithAPartner {
 
   double anchor() { return training.state_to_offer()[0][0]; }
 
+  Tempo group{.costs = {.local_step = 1, .has_company = true}, .drifts = true};
   double mean_of_anchors = 0;
 };
 
@@ -314,6 +315,48 @@ TEST_F(DriftingWithAPartner, ARunThatIsEndedEarlyStaysNearItsSharedWeights) {
   training.end_run();
   make_last_step();
   EXPECT_NEAR(anchor(), before, 1);
+}
+
+// The group reports long periods on a straight path, with a mean of half of a peer's length.
+class LongPeriodsWithAPartner : public DriftingWithAPartner {
+ protected:
+  // Returns the anchor's move in the last average, over the distance of the weights from it.
+  double share_of_last_work(const std::function<void(StepOutcome&)>& alter = {}) {
+    training.add_batch(samples, {});
+    training.end_run();
+    training.hand_over_last_work({});
+    const double before = anchor();
+    const double work = weights[0] - before;
+    StepOutcome outcome = outcome_of(last_average(), true);
+    if (alter) alter(outcome);
+    training.settle(std::move(outcome));
+    return (anchor() - before) / work;
+  }
+
+  void SetUp() override {
+    group = {.costs = {.local_step = 1, .has_company = true},
+             .position = 500,
+             .stride = {{1}, 40, 40, 2}};
+    average_until(10);
+    for (float& weight : weights) weight += 100;
+  }
+};
+
+TEST_F(LongPeriodsWithAPartner, TheLastWorkIsLengthened) {
+  EXPECT_NEAR(share_of_last_work(), 2, 0.05);
+}
+
+TEST_F(LongPeriodsWithAPartner, ALateEditIsNot) {
+  training.weights_edited();
+  EXPECT_NEAR(share_of_last_work(), 1, 0.05);
+}
+
+TEST_F(LongPeriodsWithAPartner, APeerThatIsLeftAloneEndsWithItsOwnWeights) {
+  const auto meet_nobody = [](StepOutcome& outcome) {
+    outcome.report.rounds[0].members.resize(1);
+    outcome.report.rounds[0].outcome = RoundOutcome::alone;
+  };
+  EXPECT_NEAR(share_of_last_work(meet_nobody), 1, 0.05);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/norms.hpp"
+#include "base/provenance.hpp"
 #include "codec/packing.hpp"
 
 namespace moshpit {
@@ -19,12 +20,12 @@ constexpr double spread_by_chance = 0.25;
 }  // namespace
 
 FisherWeights::FisherWeights(std::span<const SecondMoments::Axis> axes, std::span<const float> own,
-                             std::span<const float> mean, double share) {
+                             std::span<const float> mean) {
   for (const SecondMoments::Axis& axis : axes) {
     std::vector<float> excess;
     for (std::size_t i = axis.first_mean; i < axis.first_mean + axis.means; ++i) {
-      // The mean may lack a summary that came late.
-      const double ratio = mean[i] > 0 ? std::min<double>(own[i] / mean[i], 1 / share) : 1;
+      // Without a bound, a peer that had little weight in this mean would overshoot in the last.
+      const double ratio = mean[i] > 0 ? std::min<double>(own[i] / mean[i], largest_emphasis) : 1;
       excess.push_back(static_cast<float>(ratio - 1));
     }
     if (norm_of(excess) <= spread_by_chance * std::sqrt(axis.means)) continue;

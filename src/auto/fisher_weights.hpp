@@ -3,7 +3,7 @@
 // A plain mean takes a weight that only one peer's data determine only a part of the way, and no
 // later average makes up for the rest. So each peer counts in proportion to its second moments
 // (Matena and Raffel 2022). It multiplies its change by its own summary over the group's, averaged
-// over the axes of a tensor. These factors have a mean of 1 in the group, so nothing overshoots.
+// over the axes of a tensor. These factors have a mean of about 1 in the group.
 #pragma once
 
 #include <cstddef>
@@ -20,9 +20,9 @@ class FisherWeights {
  public:
   // All are 1.
   FisherWeights() = default;
-  // From this peer's summary, and the mean in which it had this share of the weight.
+  // From this peer's summary, and the group's mean.
   FisherWeights(std::span<const SecondMoments::Axis> axes, std::span<const float> own,
-                std::span<const float> mean, double share);
+                std::span<const float> mean);
 
   // To the change of the parameters from `first` on. The chunks that it alters get this codec.
   void apply(std::size_t first, std::span<const ChunkShape> shapes, Packed& change,

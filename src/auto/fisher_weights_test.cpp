@@ -14,11 +14,11 @@ constexpr std::array<SecondMoments::Axis, 2> matrix_axes{{{4, 6, 0, 2, 3}, {4, 6
 
 // What becomes of a change of 1 in the parameters from `first` to 11.
 std::vector<float> factors(const std::vector<float>& own, const std::vector<float>& mean,
-                           double share, std::size_t first = 0) {
+                           std::size_t first = 0) {
   std::vector<float> values(11 - first, 1);
   const std::vector<ChunkShape> shapes = chunk_shapes(values.size(), {});
   Packed change{values.size(), {pack(shapes[0].tensors, values, Codec::int8, 1).value()}};
-  FisherWeights(matrix_axes, own, mean, share).apply(first, shapes, change, Codec::int8);
+  FisherWeights(matrix_axes, own, mean).apply(first, shapes, change, Codec::int8);
   unpack(shapes[0].tensors, {Codec::int8, change.chunks[0].bytes.view(), 1}, {}, values);
   return values;
 }
@@ -30,21 +30,21 @@ void expect_near(const std::vector<float>& values, const std::vector<float>& exp
 
 TEST(FisherWeights, RowsAndColumnsCountAlikeAndTwoPeersAddUpToTheWholeChange) {
   const std::vector<float> mean(5, 2);
-  expect_near(factors({4, 0, 4, 2, 0}, mean, 0.5), {1, 1, 1, 1, 2, 1.5, 1, 1, 0.5, 0, 1});
-  expect_near(factors({0, 4, 0, 2, 4}, mean, 0.5), {1, 1, 1, 1, 0, 0.5, 1, 1, 1.5, 2, 1});
+  expect_near(factors({4, 0, 4, 2, 0}, mean), {1, 1, 1, 1, 2, 1.5, 1, 1, 0.5, 0, 1});
+  expect_near(factors({0, 4, 0, 2, 4}, mean), {1, 1, 1, 1, 0, 0.5, 1, 1, 1.5, 2, 1});
 }
 
 TEST(FisherWeights, AFragmentMayBeginWithinARow) {
-  expect_near(factors({4, 0, 4, 2, 0}, std::vector<float>(5, 2), 0.5, 5), {1.5, 1, 1, 0.5, 0, 1});
+  expect_near(factors({4, 0, 4, 2, 0}, std::vector<float>(5, 2), 5), {1.5, 1, 1, 0.5, 0, 1});
 }
 
-TEST(FisherWeights, APeerThatTheMeanLacksCountsAtMostAsTheWholeGroup) {
-  expect_near(factors({90, 90, 90, 90, 90}, {1, 1, 1, 1, 0}, 0.5, 4), {2, 2, 1.5, 2, 2, 1.5, 1});
+TEST(FisherWeights, APeerThatHadLittleWeightInTheMeanCountsAtMostFourTimes) {
+  expect_near(factors({90, 90, 90, 90, 90}, {1, 1, 1, 1, 0}, 4), {4, 4, 2.5, 4, 4, 2.5, 1});
 }
 
 TEST(FisherWeights, EqualDataLeaveTheChangeAsItIs) {
   const std::vector<float> mean(5, 1);
-  EXPECT_EQ(factors({1.2F, 0.8F, 1.1F, 1, 0.9F}, mean, 0.5), factors(mean, mean, 0.5));
+  EXPECT_EQ(factors({1.2F, 0.8F, 1.1F, 1, 0.9F}, mean), factors(mean, mean));
 }
 
 }  // namespace

@@ -44,11 +44,10 @@ bool MomentSharing::is_due() const {
          (is_asked_ || (is_affordable && position_ >= shared_at_ + steps_between_shares));
 }
 
-void MomentSharing::submit(Submission& submission, double weight) {
+void MomentSharing::submit(Submission& submission, double weight) const {
   if (!model_.second_moments || !submission.provenance.tempo) return;
   Tempo& tempo = *submission.provenance.tempo;
   submission.moments = own_;
-  own_weight_ = own_.empty() ? 0 : weight;
   // A peer without weight would start a round in which nobody has any.
   tempo.moments = weight > 0 ? static_cast<std::uint32_t>(own_.size()) : 0;
   tempo.moment_scale = static_cast<float>(own_scale_);
@@ -71,9 +70,9 @@ void MomentSharing::step_ended(const Review& review) {
   for (const PackedChunk& chunk : review.mean.chunks) bytes_since_ += chunk.bytes.view().size();
   is_asked_ = review.moments.empty() && (is_asked_ || tempo.lacks_moments || tempo.moments > 0);
   if (review.moments.empty()) return;
-  if (review.moments.size() == model_.second_moments->summary.size()) take_mean(review, tempo);
+  if (review.moments.size() == model_.second_moments->summary.size())
+    take_mean(review.moments, tempo);
   own_ = {};
-  own_weight_ = 0;
   shared_at_ = position_;
   bytes_since_ = 0;
   has_shared_ = true;
@@ -87,17 +86,16 @@ float MomentSharing::emphasis() const {
                             static_cast<double>(steps + 1));
 }
 
-void MomentSharing::take_mean(const Review& review, const Tempo& group) {
-  const Values& mean = review.moments;
-  fisher_weights_ = {};
-  if (own_weight_ > 0 && own_weight_ < review.samples)
-    fisher_weights_ = {model_.second_moments->axes, own_, mean, own_weight_ / review.samples};
+void MomentSharing::take_mean(const Values& mean, const Tempo& group) {
   const double of_mean = scale_of(mean);
+  const bool is_sound = of_mean > 0 && of_mean <= largest_rise * group.moment_scale;
+  fisher_weights_ = {};
+  if (is_sound && !own_.empty()) fisher_weights_ = {model_.second_moments->axes, own_, mean};
   std::vector<float> taken = mean.copied();
   wanted_emphasis_ = 1;
   // The median ignores the weights, and slow peers' moments are older and so larger.
   const double usual = std::min<double>(group.moment_scale, of_mean);
-  if (group.drifts && of_mean > 0 && of_mean <= largest_rise * usual) {
+  if (group.drifts && is_sound) {
     const double scale = std::clamp(own_scale_, usual, largest_emphasis * largest_emphasis * usual);
     for (float& value : taken) value = static_cast<float>(value * (scale / of_mean));
     wanted_emphasis_ = std::sqrt(scale / usual);
@@ -139,7 +137,7 @@ std::span<const Magnified> MomentSharing::sensitive() {
 
 void MomentSharing::restart() {
   own_ = mean_ = {};
-  own_weight_ = own_scale_ = 0;
+  own_scale_ = 0;
   fisher_weights_ = {};
   emphasis_ = wanted_emphasis_ = 1;
   has_shared_ = false;

@@ -33,7 +33,7 @@ class MomentSharing {
   // --- the averaging side ---
 
   // Adds this peer's summary to a step, if it is ready. Requires: the submission has a tempo.
-  void submit(Submission& submission, double weight);
+  void submit(Submission& submission, double weight) const;
   // Requires: the review has a tempo.
   void step_ended(const Review& review);
   float emphasis() const;
@@ -53,15 +53,14 @@ class MomentSharing {
  private:
   bool is_due() const;
   void read(const SecondMoments& moments);
-  void take_mean(const Review& review, const Tempo& group);
+  void take_mean(const Values& mean, const Tempo& group);
 
   const TrainedModel& model_;
   Values own_;
   Values mean_;
   std::optional<std::vector<Magnified>> sensitive_;
   FisherWeights fisher_weights_;
-  double own_weight_ = 0;  // with which the summary was submitted
-  double own_scale_ = 0;   // of the latest summary; a listener may get a mean before the next one
+  double own_scale_ = 0;  // of the latest summary; a listener may get a mean before the next one
   double emphasis_ = 1;
   double wanted_emphasis_ = 1;
   std::uint64_t position_ = 0;   // as the groups have agreed on it

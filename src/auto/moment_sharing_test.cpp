@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "codec/packing.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -78,6 +80,34 @@ TEST(MomentSharing, WithDifferentDataLargeGradientsGiveWeightAndNotLongerSteps) 
 // Those of slow peers are older, and so larger while the loss falls.
 TEST(MomentSharing, LargeMomentsOfPeersWithLittleWeightDoNotShortenTheOthersSteps) {
   EXPECT_EQ(after_a_mean(0.1F, true, 1000, 0.25F), std::pair(0.25F, 1.0F));
+}
+
+// Whether a peer with these moments scales its last work, after a mean with a median of 1.
+bool weighs_its_last_work(float own, float mean) {
+  std::vector<float> summary(4, own);
+  TrainedModel model;
+  model.second_moments = {summary, [] {}, [] {}, {{0, 4, 0, 4, 1}}};
+  MomentSharing sharing(model);
+  Review review;
+  review.samples = 4;
+  review.provenance.tempo =
+      Tempo{.costs = {.has_company = true}, .lacks_moments = true, .moment_scale = 1};
+  sharing.step_ended(review);
+  sharing.exchange();
+  Submission submission{review.provenance, {}};
+  sharing.submit(submission, 1);
+  review.moments = std::vector<float>(4, mean);
+  sharing.step_ended(review);
+  const std::vector<ChunkShape> shapes = chunk_shapes(4, {});
+  Packed change = packed_zeros(shapes, Codec::int1);
+  sharing.fisher_weights().apply(0, shapes, change, Codec::int8);
+  return change.chunks[0].codec == Codec::int8;
+}
+
+TEST(MomentSharing, APeerThatSumsItsLossDoesNotTakeOverTheLastAverage) {
+  EXPECT_TRUE(weighs_its_last_work(1, 3));
+  EXPECT_FALSE(weighs_its_last_work(1, 250));
+  EXPECT_FALSE(weighs_its_last_work(1000, 250));
 }
 
 TEST(MomentSharing, ANewOptimizerGetsItsWeightGraduallyUnlessTheRunIsNewToo) {

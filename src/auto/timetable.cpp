@@ -215,7 +215,7 @@ double Timetable::tail_share() const {
   if (!drifts() || !has_company() || last == 0) return 1;
   const double period = cadence().value_or(Cadence()).period_in_steps();
   const auto left = static_cast<double>(last - std::min(now, last));
-  return std::min(1.0, (left + period / 2) / steps_of_the_end(last));
+  return std::min(1.0, (left + period / 2) / steps_of_the_tail(last, period));
 }
 
 // Turns that take no work still count the samples, until they could hold up the last average.

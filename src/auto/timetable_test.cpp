@@ -122,5 +122,24 @@ TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
   }
 }
 
+TEST(Timetable, TheTailAverageCoversMoreThanALongPeriod) {
+  RunPlan plan;
+  plan.mode = TrainingMode::automatic;
+  plan.fragments = 1;
+  plan.steps = 4000;
+  const std::vector changes{OwnChange({}, {}, {})};
+  Timetable timetable(plan, changes, 0);
+  Review review;
+  review.provenance.tempo = Tempo{.costs = {.local_step = 1, .sending = 60, .has_company = true},
+                                  .position = 4000,
+                                  .drifts = true};
+  StepOutcome outcome;
+  outcome.report.rounds.resize(1);
+  outcome.review = std::make_shared<const Review>(review);
+  timetable.turn_begins(0, {});
+  timetable.turn_ended(outcome, 0s);
+  EXPECT_NEAR(timetable.tail_share(), 3.0 / 8, 1e-6);
+}
+
 }  // namespace
 }  // namespace moshpit

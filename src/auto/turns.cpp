@@ -77,8 +77,9 @@ StepRequest Turns::begin(const Order& order) {
 
 StepRequest Turns::begin_change(Step& step) {
   const std::uint32_t fragment = step.fragment;
-  // On a straight path a tail average would only lag.
-  step.order.tail_share = std::lerp(step.order.tail_share, 1.0, rule(fragment).straightness());
+  // On a straight path a tail average would only lag, and an edit it would dilute.
+  const double unwanted = step.order.has_edit ? 1 : rule(fragment).straightness();
+  step.order.tail_share = std::lerp(step.order.tail_share, 1.0, unwanted);
   const std::uint64_t steps =
       step.order.saves_work ? 0 : local_.changes()[fragment].steps_waiting();
   step.local_steps = steps;
@@ -103,7 +104,7 @@ StepRequest Turns::begin_change(Step& step) {
     submission.carry = is_plain ? Carry() : parts_[fragment].rule.carry();
   submission.overlaps = is_under_way();
   std::optional<Tempo>& tempo = submission.provenance.tempo = step.order.tempo;
-  if (!tempo && !is_plain) weigh_last_work(step);
+  if (!tempo && !step.order.has_edit) weigh_last_work(step);
   submission.change =
       step.work ? step.work->change : packed_zeros(shapes_.chunks(fragment), Codec::int1);
   StepRequest request{.what = Averaged::change,
@@ -127,6 +128,7 @@ void Turns::weigh_last_work(Step& step) {
   Part& part = parts_[step.fragment];
   const std::span<const ChunkShape> chunks = shapes_.chunks(step.fragment);
   if (step.work) {
+    step.plain_work = step.work->change;
     local_.moments().fisher_weights().apply(shapes_.range(step.fragment).begin, chunks,
                                             step.work->change, plan_.codec);
   }
@@ -318,9 +320,9 @@ void Turns::take_own_work(const Step& step) {
   if (!step.work || !can_take_own_work(step)) return change.step_failed();
   parts_[step.fragment].steps_begun = 0;
   if (step.work->weights.empty()) {
-    replica_.add_mean(step.fragment, step.work->change);
-    return change.step_ended(replica_.anchor(step.fragment), step.work->change, {},
-                             step.work->change);
+    const Packed& work = step.plain_work.empty() ? step.work->change : step.plain_work;
+    replica_.add_mean(step.fragment, work);
+    return change.step_ended(replica_.anchor(step.fragment), work, {}, work);
   }
   replica_.advance_to(step.fragment, step.work->weights);
   change.anchor_caught_up(step.work->weights);

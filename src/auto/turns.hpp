@@ -43,6 +43,7 @@ class Turns {
     EditRole edit = EditRole::none;
     std::uint64_t last_position = 0;  // as Position::last_step()
     double tail_share = 1;            // as in TailAverage
+    bool has_edit = false;            // whatever its role
   };
 
   // The arguments outlive it.
@@ -84,7 +85,8 @@ class Turns {
     Order order;
     std::uint32_t fragment = 0;
     std::optional<PackedWork> work{};
-    Values given{};  // the buffers of a check, or the state of a closing step
+    Packed plain_work{};  // in the last average, before it was weighed
+    Values given{};       // the buffers of a check, or the state of a closing step
     bool was_discarded = false;
     std::uint32_t strikes = 0;      // in its note
     std::uint64_t local_steps = 0;  // in its work

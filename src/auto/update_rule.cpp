@@ -34,6 +34,11 @@ double warmth_at(std::uint64_t position, std::uint64_t last_position) {
   return std::min(1.0, static_cast<double>(position) / steps);
 }
 
+// So many last steps, as far as they leave most of a short run as it is.
+double within_run(double steps, std::uint64_t last_position) {
+  return std::min(steps, static_cast<double>(last_position) / 8);
+}
+
 }  // namespace
 
 Stride UpdateRule::report(const ChangeSketch& change, std::uint64_t steps) {
@@ -100,14 +105,15 @@ Carry UpdateRule::carry() const {
           .of_residual = 1 - renewal_};
 }
 
-// Most of a short run still averages.
-double steps_of_the_end(std::uint64_t last_position) {
-  return std::min(steps_of_correction, static_cast<double>(last_position) / 8);
+bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position) {
+  const double first =
+      static_cast<double>(last_position) - within_run(steps_of_correction, last_position);
+  return last_position > 0 && static_cast<double>(position) >= first;
 }
 
-bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position) {
-  const double first = static_cast<double>(last_position) - steps_of_the_end(last_position);
-  return last_position > 0 && static_cast<double>(position) >= first;
+// A mean arrives about a third of a period late, and a swing takes another period to come back.
+double steps_of_the_tail(std::uint64_t last_position, double period) {
+  return within_run(std::max(4 * period / 3, steps_of_correction), last_position);
 }
 
 }  // namespace moshpit

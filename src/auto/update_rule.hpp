@@ -80,9 +80,9 @@ class UpdateRule {
   double renewal_ = 1;  // the share of the momentum that a turn replaces
 };
 
-// The last steps of a run, whose rounding errors training cannot correct.
-double steps_of_the_end(std::uint64_t last_position);
-// Whether a step at this position is among them, and so is to take no work.
+// The last steps of a run, whose rounding errors training cannot correct, take no work.
 bool saves_work_for_the_end(std::uint64_t position, std::uint64_t last_position);
+// How many of the last steps a tail average covers. `period` is in steps.
+double steps_of_the_tail(std::uint64_t last_position, double period);
 
 }  // namespace moshpit

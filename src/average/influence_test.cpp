@@ -48,7 +48,8 @@ TEST(Influence, EmphasisStaysWithinTheLimitAndAddsNoSamples) {
     members.push_back(decode_provenance(encode(own)).value());
     const Ruling ruling = ruling_on(members, {Averaged::change, 20}, 0);
     EXPECT_EQ(ruling.samples, 4 * 32);
-    EXPECT_DOUBLE_EQ(ruling.verdict.members[3].norm_limit * ruling.members[3].weight, 4 * 32);
+    const double weight = std::max(ruling.members[3].weight, 32.0);  // less allows no larger norm
+    EXPECT_DOUBLE_EQ(ruling.verdict.members[3].norm_limit * weight, 4 * 32);
     return ruling.members[3].weight / 32;
   };
   EXPECT_EQ(granted(3, 1), 3);

@@ -49,7 +49,7 @@ void grant_emphasis(std::vector<Provenance>& members, GroupVerdict& verdict) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     const double emphasis = emphasis_of(members, i, verdict.members[i].update_ratio);
     members[i].weight *= emphasis;
-    verdict.members[i].norm_limit /= emphasis;
+    verdict.members[i].norm_limit /= std::max(1.0, emphasis);
   }
 }
 
