@@ -171,7 +171,9 @@ double Timetable::turn_begins(std::uint32_t fragment, Time now) {
   if (turns_[fragment].local_steps > 0) periods_.add(seconds(now - turns_[fragment].began));
   const double samples = turn.samples - std::exchange(turns_[fragment], turn).samples;
   local_steps_given_ = std::max(local_steps_given_, local_steps_ - change.steps_ahead());
-  const double steady = steady_samples_.add(fragment, samples);
+  // The peer that has ended the run stops before the others, whose drift it must still cancel.
+  const double steady =
+      is_at_the_end() ? steady_samples_.median() : steady_samples_.add(fragment, samples);
   const double weight =
       std::max(drifts() ? steady : samples,
                least_share_of_samples * latest_batch_ * static_cast<double>(turn.steps));

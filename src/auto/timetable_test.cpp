@@ -119,6 +119,9 @@ TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
     EXPECT_EQ(timetable.may_be_last_pack(), !drifts);
     for (const Duration ended : {0s, 10s}) timetable.batch_ended(1, true, Time{} + ended);
     EXPECT_TRUE(timetable.may_be_last_pack());
+    timetable.step_was_made(3, {});
+    timetable.position().end_here();
+    EXPECT_DOUBLE_EQ(timetable.turn_begins(0, Time{} + 60s), drifts ? 10 : 3) << "it has stopped";
   }
 }
 
