@@ -67,7 +67,8 @@ struct SecondMoments {
   std::span<float> summary;     // in the same order at all peers; at most twice the parameters
   std::function<void()> read;   // sets it
   std::function<void()> write;  // moves the optimizer's moments towards it
-  // Optional. Weights whose second moments stand out along an axis are rounded more finely.
+  // Optional. Weights whose second moments stand out along an axis are rounded more finely. In the
+  // last average, a peer counts more for the rows and columns in which its moments are larger.
   std::vector<Axis> axes = {};
 };
 
