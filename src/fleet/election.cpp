@@ -43,7 +43,7 @@ void Election::lead(Time now) {
   role_ = Role::leading;
   since_ = now;
   heir_.reset();
-  unreached_.reset();
+  if (!still_leads_ || unreached_ != still_leads_->id) unreached_.reset();
   passed_over_.clear();
   actions_.joins = true;
 }
@@ -73,7 +73,10 @@ void Election::ask_next(Time now) {
 // after the other.
 void Election::lost(const PeerId& peer, Time now) {
   if (heir_ && heir_->id == peer) heir_.reset();
-  if (courted_.contains(peer) && !is_linked_(peer)) unreached_ = peer;
+  // A dial may fail just before this peer leads. The next one would fail too late: by then it has
+  // fallen behind and left the election.
+  const bool was_dialed = courted_.contains(peer) || (still_leads_ && still_leads_->id == peer);
+  if (was_dialed && !is_linked_(peer)) unreached_ = peer;
   if (role_ == Role::aside || role_ == Role::leading || peer != leader_.id) return;
   const bool was_following = role_ == Role::following;
   ask_next(now);
