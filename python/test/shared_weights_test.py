@@ -23,7 +23,7 @@ def shared_are(*values):
 
 class Together(OptimizerRuns):
     def test_machines_with_opposite_data_see_the_model_between_them(self):
-        models = [torch.nn.ParameterList([torch.zeros(2000)]).to(DEVICE) for _ in range(2)]
+        models = [torch.nn.ParameterList([torch.zeros(60_000)]).to(DEVICE) for _ in range(2)]
         seen = [[], []]
 
         def iterate(index, optimizer, _):
@@ -36,8 +36,9 @@ class Together(OptimizerRuns):
             self.assert_close(weight.detach(), own, 0)
             time.sleep(0.01)
 
+        # With an average in each step, the own weights would be close to the shared ones anyway.
         train_together([(one, torch.optim.SGD(one.parameters(), 0.7)) for one in models], iterate,
-                       until=150, mode="auto")
+                       until=150, mode="auto", bandwidth="64K")
         for pairs in seen:
             own, shared = (torch.tensor(pairs[100:]) - 5).abs().median(0).values
             self.assertLess(shared, own / 2)
