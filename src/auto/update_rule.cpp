@@ -63,9 +63,8 @@ double UpdateRule::exponent_for_noise(const Stride& group) {
   const double latest = along / lengths;
   const double beyond_chance =
       straightness_.add(latest, SketchTrend::age / group.fastest_steps) - straightness_by_chance;
-  const double exponent = std::sqrt(std::clamp(beyond_chance / straight_path, 0.0, 1.0));
-  if (!is_period_long_) return exponent;
-  return std::min(exponent, std::max(1 - renewal_ / 2, latest / straight_path));
+  return std::min(std::sqrt(std::clamp(beyond_chance / straight_path, 0.0, 1.0)),
+                  std::max(1 - renewal_ / 2, latest / straight_path));
 }
 
 // Slow peers shorten the mean, and making up for that only restores the learning rate. Noise that
@@ -73,7 +72,6 @@ double UpdateRule::exponent_for_noise(const Stride& group) {
 // many periods of one peer the mean is worth (AdaScale, Johnson et al. 2020).
 void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint64_t last_position) {
   if (group.steps <= 0) return;
-  is_period_long_ = group.fastest_steps > steps_of_correction;
   const double of_mean = squares_of_mean_.add(dot(group.change, group.change));
   const double of_fastest = double{group.fastest_length} * group.fastest_length;
   const double shortfall = of_mean > 0 ? std::max(1.0, of_fastest / of_mean) : 1;  // squared
@@ -92,17 +90,17 @@ void UpdateRule::observe(const Stride& group, std::uint64_t position, std::uint6
   gain_ = std::pow(full, warmth);
   // No noise builds up after the last average, so it gets twice the exponent. At a gain of 2, a
   // weight at worst ends as far off as it was. After a short period it has the work of many turns.
-  last_gain_ = is_period_long_ ? std::min(2.0, std::pow(full / least, 2 * warmth)) : 1;
+  const bool is_long = group.fastest_steps > steps_of_correction;
+  last_gain_ = is_long ? std::min(2.0, std::pow(full / least, 2 * warmth)) : 1;
 }
 
 // The owners' momentum reaches the weights only by the pull. After a long period, all of the way
 // would bring more rounding error than the peers' distance costs.
 Merge UpdateRule::merge() const { return {1 - renewal_ / 2, 1 - 1 / gain_of_lead_}; }
 
-// A long period has a large lead, which multiplies the noise that is left in the weights.
+// The lead multiplies the noise that is left in the weights, as it does any other part of a mean.
 Carry UpdateRule::carry() const {
-  const double noise_left = noise_left_in_weights / (is_period_long_ ? gain_of_lead_ : 1);
-  return {.of_error = renewal_ * (1 - noise_left / merge().pull),
+  return {.of_error = renewal_ * (1 - noise_left_in_weights / gain_of_lead_ / merge().pull),
           .of_sum = renewal_ * (1 / gain_of_lead_ - 1 / gain_),
           .of_residual = 1 - renewal_};
 }

@@ -74,7 +74,6 @@ class UpdateRule {
   TurnMean squares_of_mean_;
   SketchTrend trend_;
   TurnMean straightness_;
-  bool is_period_long_ = false;
   double gain_ = 1;
   double gain_of_lead_ = 1;  // the owners' momentum makes the rest
   double last_gain_ = 1;
