@@ -214,7 +214,8 @@ TEST(AutoRegression, AWholeSideGetsAStepBackAtOnce) {
   plan.set_sites({0, 0, 1, 2, 3, 3, 4, 4}, 21'052'229ns, 41'445'514ns);
   plan.faults = {{Fault::partition, 4, 6'349'890'665ns, 13'375'660'233ns},
                  {Fault::pause, 5, 8'806'941'637ns, 2'164'631'217ns}};
-  expect_no_findings(plan, 138);
+  // In both, a step whose fragment needs no merge is under way during the first merge.
+  for (const unsigned seed : {138U, 142U}) expect_no_findings(plan, seed);
 }
 
 TEST(AutoRegression, TwoPeersAreCutOffWhileNearlyAllPause) {

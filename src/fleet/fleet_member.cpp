@@ -181,6 +181,7 @@ Duration FleetMember::measure(CalledStep& step) {
 
 void FleetMember::end(std::uint64_t step, bool is_applied) {
   is_in_sequence_ = is_applied;
+  if (is_applied) fails_until_ = 0;  // after a merge, the replica lacks nothing
   if (!is_applied && step > fails_until_ && size() > 1) fails_until_ = latest_begun_;
   service_->book().release(step);
 }
