@@ -8,11 +8,25 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// After a stall the expected times are far too long, and other peers begin the turn early.
-TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
+RunPlan auto_plan(std::uint32_t fragments) {
   RunPlan plan;
   plan.mode = TrainingMode::automatic;
-  plan.fragments = 1;
+  plan.fragments = fragments;
+  return plan;
+}
+
+StepOutcome outcome_with(const Tempo& tempo) {
+  Review review;
+  review.provenance.tempo = tempo;
+  StepOutcome outcome;
+  outcome.report.rounds.resize(1);
+  outcome.review = std::make_shared<const Review>(review);
+  return outcome;
+}
+
+// After a stall the expected times are far too long, and other peers begin the turn early.
+TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
+  RunPlan plan = auto_plan(1);
   plan.overlap = 100;
   std::vector changes{OwnChange({}, {}, {})};
   Timetable timetable(plan, changes, 0);
@@ -23,12 +37,7 @@ TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
   changes[0].end_pass({PassOrder::Kind::pack}, {});
   timetable.turn_begins(0, {});
   changes[0].take_work();
-  Review review;
-  review.provenance.tempo.emplace().costs = {.sending = 60, .has_company = true};
-  StepOutcome outcome;
-  outcome.report.rounds.resize(1);
-  outcome.review = std::make_shared<const Review>(review);
-  timetable.turn_ended(outcome, 0s);
+  timetable.turn_ended(outcome_with({.costs = {.sending = 60, .has_company = true}}), 0s);
 
   train(6);
   EXPECT_TRUE(timetable.fragments_due(Time{} + 1s, false).none());
@@ -38,9 +47,7 @@ TEST(Timetable, ABacklogIsPackedAlthoughItsTurnSeemsFar) {
 
 // A mean without its change would move by all of the others' drift.
 TEST(Timetable, APeerThatDriftsHasWorkWaitingForATurnThatComesEarly) {
-  RunPlan plan;
-  plan.mode = TrainingMode::automatic;
-  plan.fragments = 1;
+  RunPlan plan = auto_plan(1);
   plan.overlap = 100;
   std::vector changes{OwnChange({}, {}, {})};
   OwnChange& change = changes[0];
@@ -51,12 +58,7 @@ TEST(Timetable, APeerThatDriftsHasWorkWaitingForATurnThatComesEarly) {
   change.end_pass({PassOrder::Kind::pack}, {});
   timetable.turn_begins(0, {});
   change.take_work();
-  Review review;
-  review.provenance.tempo.emplace().costs = {.sending = 60, .has_company = true};
-  StepOutcome outcome;
-  outcome.report.rounds.resize(1);
-  outcome.review = std::make_shared<const Review>(review);
-  timetable.turn_ended(outcome, 0s);
+  timetable.turn_ended(outcome_with({.costs = {.sending = 60, .has_company = true}}), 0s);
 
   std::vector<int> packed_after;
   for (int step = 1; step <= 6; ++step) {
@@ -70,18 +72,11 @@ TEST(Timetable, APeerThatDriftsHasWorkWaitingForATurnThatComesEarly) {
 
 TEST(Timetable, ALonePeerPacksOnlyTheNextFewFragments) {
   for (const bool has_company : {false, true}) {
-    RunPlan plan;
-    plan.mode = TrainingMode::automatic;
-    plan.fragments = 16;
+    const RunPlan plan = auto_plan(16);
     std::vector changes(16, OwnChange({}, {}, {}));
     Timetable timetable(plan, changes, 0);
-    Review review;
-    review.provenance.tempo.emplace().costs.has_company = has_company;
-    StepOutcome outcome;
-    outcome.report.rounds.resize(1);
-    outcome.review = std::make_shared<const Review>(review);
     timetable.turn_begins(0, {});
-    timetable.turn_ended(outcome, 0s);
+    timetable.turn_ended(outcome_with({.costs = {.has_company = has_company}}), 0s);
     for (OwnChange& change : changes) change.local_step_ended();
     EXPECT_EQ(timetable.fragments_due({}, false), FragmentSet(has_company ? 0xffff : 0b11110));
   }
@@ -89,18 +84,12 @@ TEST(Timetable, ALonePeerPacksOnlyTheNextFewFragments) {
 
 TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
   for (const bool drifts : {false, true}) {
-    RunPlan plan;
-    plan.mode = TrainingMode::automatic;
-    plan.fragments = 1;
+    RunPlan plan = auto_plan(1);
     plan.steps = 400;
     const std::vector changes{OwnChange({}, {}, {})};
     Timetable timetable(plan, changes, 0);
-    Review review;
-    review.provenance.tempo =
-        Tempo{.costs = {.local_step = 1, .has_company = true}, .position = 390, .drifts = drifts};
-    StepOutcome outcome;
-    outcome.report.rounds.resize(1);
-    outcome.review = std::make_shared<const Review>(review);
+    const StepOutcome outcome = outcome_with(
+        {.costs = {.local_step = 1, .has_company = true}, .position = 390, .drifts = drifts});
     double weight = 0;
     for (const double samples : {10, 10, 10, 8, 12}) {
       timetable.step_was_made(samples, {});
@@ -126,19 +115,14 @@ TEST(Timetable, PeersThatDriftKeepSteadyWeightsAndAverageToTheEnd) {
 }
 
 TEST(Timetable, TheTailAverageCoversMoreThanALongPeriod) {
-  RunPlan plan;
-  plan.mode = TrainingMode::automatic;
-  plan.fragments = 1;
+  RunPlan plan = auto_plan(1);
   plan.steps = 4000;
   const std::vector changes{OwnChange({}, {}, {})};
   Timetable timetable(plan, changes, 0);
-  Review review;
-  review.provenance.tempo = Tempo{.costs = {.local_step = 1, .sending = 60, .has_company = true},
-                                  .position = 4000,
-                                  .drifts = true};
-  StepOutcome outcome;
-  outcome.report.rounds.resize(1);
-  outcome.review = std::make_shared<const Review>(review);
+  const StepOutcome outcome =
+      outcome_with({.costs = {.local_step = 1, .sending = 60, .has_company = true},
+                    .position = 4000,
+                    .drifts = true});
   timetable.turn_begins(0, {});
   timetable.turn_ended(outcome, 0s);
   EXPECT_NEAR(timetable.tail_share(), 3.0 / 8, 1e-6);
