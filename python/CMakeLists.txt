@@ -67,7 +67,7 @@ endforeach()
 foreach(name examples learning fine_tuning optimizer optimizer_ranks frameworks pytorch streaming optimizer_signal
              auto optimizer_invite torch_state torch_conventions transformers troubled_peers resume
              data_position stopping framework_resume libraries numerics second_moments run_length
-             script_effects framework_length framework_validation shared_weights owner host_memory)
+             script_effects framework_length framework_validation shared_weights owner host_memory launch_output)
   moshpit_package_test(python_current_${name} pytorch test/${name}_test.py)
 endforeach()
 moshpit_package_test(python_current_suite pytorch test/suite_test.py)

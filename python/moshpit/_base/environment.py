@@ -98,6 +98,12 @@ def note_joining() -> None:
         Path(given.marker).touch()
 
 
+def is_temporary(path: str) -> bool:
+    """Whether it is in the folder that the command deletes at its end."""
+    given = launch()
+    return given is not None and Path(given.marker).parent in Path(path).parents
+
+
 def applied_to(arguments: dict[str, Any]) -> dict[str, Any]:
     given = launch()
     of_script = {name: value for name, value in arguments.items()

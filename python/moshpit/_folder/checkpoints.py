@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Callable, NamedTuple, Optional
 
 from moshpit import Error
+from moshpit._base import environment
 from moshpit._folder import files
 from moshpit._folder.deferred_signals import deferred_signals
 from moshpit._folder.peers import MISSED_HEARTBEATS, Registry
@@ -140,7 +141,8 @@ class Checkpoints:
             file = taken.save(self._folder, KEPT)
         own = int(Path(file).stem.removeprefix("step-"))  # auto mode may have averaged meanwhile
         files.share_with_group(self._folder / name_of(own))
-        _log.info("Saved the checkpoint %s.", file)
+        if not environment.is_temporary(file):
+            _log.info("Saved the checkpoint %s.", file)
         files.replace(self._latest, f"{own}{' final' if taken.is_final else ''}\n")
 
     def _is_final(self, step: int) -> bool:

@@ -11,7 +11,7 @@ from typing import Any, Callable
 
 from moshpit._base import environment, system
 from moshpit._base.environment import OPTIONS, Launch, positive_integer
-from moshpit._launch.processes import Job, supervise
+from moshpit._launch.processes import Job, say, supervise
 
 _MOST_PEERS = 64  # on one computer
 _EXAMPLES = """examples:
@@ -91,6 +91,8 @@ def _share_computer(options: dict[str, Any], variables: dict[str, str], folder: 
                     peers: int) -> None:
     has_run = any(map(variables.get, ("MOSHPIT_RUN", "MOSHPIT_INVITE", "MOSHPIT_INVITE_FILE")))
     if not (has_run or "run" in options):
+        if index == 0 and "checkpoints" not in options:
+            say("the peers meet in a temporary folder. To keep checkpoints, pass --run FOLDER.")
         options.update(run=options.pop("checkpoints", str(folder / "run")), listen="127.0.0.1:0")
     if "checkpoints" in options and not environment.URL.match(options["checkpoints"]):
         options["checkpoints"] = os.path.join(options["checkpoints"], f"peer-{index + 1}")

@@ -28,7 +28,7 @@ def supervise(jobs: list[Job]) -> int:
         for job in jobs:
             children.start(job.command, job.variables)
     except OSError as error:
-        _say(f"cannot start {jobs[0].command[0]}: {error.strerror}.")
+        say(f"cannot start {jobs[0].command[0]}: {error.strerror}.")
         return _NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_EXECUTABLE
     statuses: list[int] = []
     remind_at = time.monotonic() + _SILENCE
@@ -40,7 +40,7 @@ def supervise(jobs: list[Job]) -> int:
                     other.terminate()
         if time.monotonic() > remind_at and not all(job.marker.exists() for job in jobs):
             remind_at = float("inf")
-            _say(f"the command has not joined a run yet. If it is training, it is alone. {_HOOKS}")
+            say(f"the command has not joined a run yet. If it is training, it is alone. {_HOOKS}")
     return _status_of(statuses, jobs)
 
 
@@ -48,11 +48,11 @@ def _status_of(statuses: list[int], jobs: list[Job]) -> int:
     if failed := next(filter(None, statuses), 0):
         return failed
     if not all(job.marker.exists() for job in jobs):
-        _say(f"the command has ended without joining a run. {_HOOKS} Any other script needs "
-             "moshpit.Optimizer.")
+        say(f"the command has ended without joining a run. {_HOOKS} Any other script needs "
+            "moshpit.Optimizer.")
         return 1
     return 0
 
 
-def _say(message: str) -> None:
+def say(message: str) -> None:
     print(f"moshpit launch: {message}", file=sys.stderr, flush=True)
