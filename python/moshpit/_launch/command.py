@@ -100,6 +100,10 @@ def _share_computer(options: dict[str, Any], variables: dict[str, str], folder: 
         options["name"] += f"-{index + 1}"
     options.setdefault("min_peers", peers)
     variables.setdefault("OMP_NUM_THREADS", str(max(1, system.usable_cores() // peers)))
+    # Python would buffer its output for a pipe, and on Windows encode it in the ANSI code page.
+    variables.setdefault("PYTHONUNBUFFERED", "1")
+    if sys.stdout:
+        variables.setdefault("PYTHONIOENCODING", f"{sys.stdout.encoding}:{sys.stdout.errors}")
     with socket.socket() as probe:  # torchrun and Lightning would all take the same port
         probe.bind(("127.0.0.1", 0))
         variables["MASTER_PORT"] = variables["PET_MASTER_PORT"] = str(probe.getsockname()[1])

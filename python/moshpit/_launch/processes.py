@@ -1,11 +1,13 @@
 """Runs the commands of `moshpit launch`, and passes signals and the exit status through."""
 
+import subprocess
 import sys
 import time
 from pathlib import Path
 from typing import NamedTuple
 
 from moshpit._base import system
+from moshpit._launch.output import LabelledOutput
 
 _SILENCE = 120.0  # seconds; loading a model and its data often takes that long
 _NOT_FOUND, _NOT_EXECUTABLE = 127, 126  # as in a shell
@@ -26,10 +28,11 @@ def supervise(jobs: list[Job]) -> int:
     children = system.Children()
     try:
         for job in jobs:
-            children.start(job.command, job.variables)
+            children.start(job.command, job.variables, subprocess.PIPE if len(jobs) > 1 else None)
     except OSError as error:
         say(f"cannot start {jobs[0].command[0]}: {error.strerror}.")
         return _NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_EXECUTABLE
+    output = LabelledOutput(children.running)
     statuses: list[int] = []
     remind_at = time.monotonic() + _SILENCE
     while children.running:
@@ -41,6 +44,7 @@ def supervise(jobs: list[Job]) -> int:
         if time.monotonic() > remind_at and not all(job.marker.exists() for job in jobs):
             remind_at = float("inf")
             say(f"the command has not joined a run yet. If it is training, it is alone. {_HOOKS}")
+    output.finish()
     return _status_of(statuses, jobs)
 
 

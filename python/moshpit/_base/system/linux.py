@@ -163,8 +163,11 @@ class Children:
         signal.pthread_sigmask(signal.SIG_BLOCK, _AWAITED)
         self.running: list[subprocess.Popen[bytes]] = []
 
-    def start(self, command: list[str], variables: dict[str, str]) -> None:
-        self.running.append(subprocess.Popen(command, env=variables, preexec_fn=_prepare_child))
+    def start(self, command: list[str], variables: dict[str, str],
+              output: Optional[int] = None) -> None:
+        """`output` is Popen's stdout and stderr."""
+        self.running.append(subprocess.Popen(command, env=variables, stdout=output, stderr=output,
+                                             preexec_fn=_prepare_child))
 
     def ended(self) -> Iterator[int]:
         """Waits for at most a second, and yields statuses as a shell has them."""

@@ -183,10 +183,12 @@ class Children:
         _KERNEL.AssignProcessToJobObject(job, _THIS_PROCESS)
         self.running: list[subprocess.Popen[bytes]] = []
 
-    def start(self, command: list[str], variables: dict[str, str]) -> None:
+    def start(self, command: list[str], variables: dict[str, str],
+              output: Optional[int] = None) -> None:
         """Windows would look beside this Python first, which is outside a virtual environment."""
         program = shutil.which(command[0]) or command[0]
-        self.running.append(subprocess.Popen([program, *command[1:]], env=variables))
+        self.running.append(subprocess.Popen([program, *command[1:]], env=variables, stdout=output,
+                                             stderr=output))
 
     def ended(self) -> Iterator[int]:
         time.sleep(0.1)
