@@ -1,12 +1,18 @@
 #!/usr/bin/env python3
 """What `moshpit launch` prints, and how log lines and progress bars share a terminal."""
 
+import contextlib
+import io
+import logging
 import signal
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
+import tqdm
 from launch_test import LAUNCH, Commands
+from moshpit._base import log
 from moshpit._launch.output import Lines
 from optimizer_runs import TIMEOUT
 
@@ -74,6 +80,17 @@ class Labels(Commands):
         self.assertEqual(lines.add(b"\router\n\r1%\x1b[A", now=0), [b"outer"])
         self.assertEqual(lines.add(b"\n\r2%\x1b[A", now=1), [])
         self.assertEqual(lines.unfinished(now=10), [b"2%"])
+
+
+class ProgressBars(unittest.TestCase):
+    def test_a_log_line_does_not_stick_to_a_bar(self):
+        for is_configured in (False, True):
+            screen = io.StringIO()
+            handlers = [logging.StreamHandler(screen)] if is_configured else []
+            with contextlib.redirect_stderr(screen), tqdm.tqdm(total=2, file=screen), \
+                    mock.patch.object(logging.root, "handlers", handlers):
+                log.logger.warning("news")
+            self.assertRegex(screen.getvalue(), r"\r([\d:]+ moshpit: )?news\n")
 
 
 if __name__ == "__main__":

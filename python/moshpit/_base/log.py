@@ -1,5 +1,6 @@
 """The logger "moshpit". It prints to stderr for as long as the script has not set up logging."""
 
+import contextlib
 import logging
 import sys
 import warnings
@@ -13,6 +14,7 @@ logger = logging.getLogger("moshpit")
 
 class _Fallback(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
+        _clear_progress_bars()  # also for the script's handlers, which come after this one
         if not _is_configured() and not getattr(record, "is_python_warning", False):
             print(self.format(record), file=sys.stderr, flush=True)
 
@@ -37,6 +39,14 @@ def warn(message: str) -> None:
     while frame is not None and _package_of(frame) in ("moshpit", "torch"):
         frame, level = frame.f_back, level + 1
     warnings.warn(message, TrainingWarning, stacklevel=level)
+
+
+def _clear_progress_bars() -> None:
+    """They return at their next update. tqdm.write() would wait for a lock, which an interrupted
+    thread may still hold."""
+    with contextlib.suppress(Exception):  # no tqdm, or another thread is opening or closing a bar
+        for bar in list(sys.modules["tqdm"].tqdm._instances):
+            bar.clear(nolock=True)
 
 
 def _package_of(frame: FrameType) -> str:
