@@ -2,6 +2,7 @@
 """A run's length in samples, and end_run()."""
 
 import logging
+import re
 import subprocess
 import sys
 import time
@@ -52,6 +53,21 @@ class OneMachine(OptimizerRuns):
                 self.assertEqual(train(**in_samples(10), **options)[0], 0)
             self.assertIn("Nothing was trained", "".join(logs.output))
             self.assertEqual(train(**in_samples(25), **options)[:2], (15, 25))
+
+    def test_a_finished_run_gives_one_count(self):
+        options = {"run": self.folder(), "steps": None, "samples": 10 * BATCH - 1}
+        with self.assertLogs("moshpit") as logs:
+            train(**options)
+        self.assertIn("complete after 59 samples.", "".join(logs.output))
+        with self.assertLogs("moshpit") as logs:
+            train(**options)
+        counts = re.findall(r"\d+ samples|samples=\d+|step \d+", "".join(logs.output))
+        self.assertEqual(counts, ["59 samples"])
+
+    def test_a_run_that_ends_early_says_how_far_it_came(self):
+        with self.assertLogs("moshpit") as logs:
+            train(ends_at=4, **in_samples(10))
+        self.assertIn("after about 24 of its 60 samples, because a script", "".join(logs.output))
 
     def test_a_run_that_was_ended_stays_ended(self):
         for plan in PLANS:

@@ -47,6 +47,9 @@ class Length(NamedTuple):
             return bool(self.samples == plan.samples)
         return bool(plan.steps == steps_for(plan, self.steps))
 
+    def in_words(self) -> str:
+        return f"{self.samples} samples" if self.samples else f"{self.steps} steps"
+
     def argument(self) -> str:
         return f"samples={self.samples}" if self.samples else f"steps={self.steps}"
 

@@ -254,17 +254,24 @@ class Membership:
         length = self._length
         if not self.trainer.local_steps():
             logger.warning("Nothing was trained, because the run is already complete. The model "
-                           "has its final weights. To train on, pass more than %s. To begin again, "
-                           "use another folder or invite.", length.argument())
-        amount = (f"{self.trainer.samples():.0f} samples" if length.samples else
-                  f"{self._last_step} steps")
+                           "has its final weights. To train on, make the run longer than its %s. "
+                           "To begin again, use another folder or invite.", length.in_words())
+            return
         who = "its owner" if _is_stopped(self.peer) else "a script"
-        logger.info("The run is complete after %s%s. %s", amount,
+        logger.info("The run is complete after %s%s. %s", self._amount_trained(),
                     f", because {who} has ended it" if self._last_step < length.steps else "",
                     origin)
         if (throughput := self.trainer._throughput()[1]) > 1:
             logger.info("Throughput: %.1f times the fastest machine's samples a second.",
                         throughput)
+
+    def _amount_trained(self) -> str:
+        """Each peer has its own estimate of the samples, which passes the run's length a little."""
+        length, samples = self._length, round(self.trainer.samples())
+        if not length.samples:
+            return f"{self._last_step} steps"
+        part = f"about {samples} of its " if samples < length.samples else ""
+        return part + length.in_words()
 
     def _save_last(self) -> None:
         if self._saver:
@@ -351,12 +358,13 @@ class Membership:
         self._monitor = Monitor(self.peer)
         self.trainer = Trainer(self.peer, self._relay, checkpoint, timeout)
         self.saved_loop = restore(checkpoint, self._relay) if checkpoint else b""
-        if not checkpoint or checkpoint.step < plan.steps:  # a complete run's folder stays as it is
+        is_unfinished = not checkpoint or checkpoint.step < plan.steps
+        if is_unfinished:  # a complete run's folder stays as it is
             self._saver = self._new_saver()
         self._relay.tell_of_local_state()
         self._monitor.is_starting, self._monitor.waits_since = False, None
         self._monitor.look_up_members()
-        if self.trainer.has_state():
+        if is_unfinished and self.trainer.has_state():
             logger.info("Training from step %d of %d in %s mode, as peer %s.", self.steps_done(),
                         self._length.steps, plan.mode, self.peer.id[:8])
         self._began = time.monotonic()
