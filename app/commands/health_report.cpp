@@ -24,15 +24,12 @@ std::string time_in_words(double time) {
 
 std::string share_in_words(double share) { return fmt::format("{:.0f}%", 100 * share); }
 
-std::string goodput_in_words(const TimeUse& use) {
-  if (use.total() == 0) return "-";
-  return fmt::format("{} ({})", share_in_words(use.goodput()),
-                     TimeUse::names.at(use.largest_loss()));
-}
-
 // The name comes last, because its width on a terminal is not known.
 constexpr const char* health_columns =
-    "{:8}  {:11}  {:>8}  {:>8}  {:>10}  {:>9}  {:>9}  {:>4}  {:18}  {}";
+    "{:8}  {:11}  {:>8}  {:>8}  {:>10}  {:>9}  {:>9}  {:>4}  {:>7}  {:13}  {}";
+constexpr const char* health_legend =
+    "  complete, round, waited for: of recent rounds; work: the peer's share of recent samples\n"
+    "  goodput: the share of its time that went into training that was kept";
 constexpr const char* helper_columns = "{:8}  {:>9}  {:>9}  {:21}  {}";
 
 std::string health_line(const MemberStatus& member, const Diagnosis& diagnosis) {
@@ -40,13 +37,16 @@ std::string health_line(const MemberStatus& member, const Diagnosis& diagnosis) 
   const auto work = diagnosis.facts.work_share_of(member.id);
   const PeerHealth& health = member.health;
   const auto rounds = means_of(health.recent);
+  const TimeUse use = time_use_of(member, diagnosis);
+  const bool is_timed = use.total() > 0;
   return fmt::format(health_columns, member.id.brief(), activity_of(member, diagnosis),
                      rounds ? share_in_words(rounds->complete_share) : "-",
                      rounds ? time_in_words(rounds->seconds()) : "-",
                      rounds ? time_in_words(delay.seconds()) : "-",
                      bytes_in_words(health.bytes_sent), bytes_in_words(health.bytes_received),
                      work ? share_in_words(*work) : "-",
-                     goodput_in_words(time_use_of(member, diagnosis)), health.name);
+                     is_timed ? share_in_words(use.goodput()) : "-",
+                     is_timed ? TimeUse::names.at(use.largest_loss()) : "-", health.name);
 }
 
 std::string helper_line(const MemberStatus& helper) {
@@ -65,8 +65,8 @@ std::string rounds_in_words(const std::optional<RoundMeans>& rounds) {
 
 std::string checkpoint_in_words(const std::optional<NewestCheckpoint>& newest) {
   if (!newest) return "none by these peers";
-  return fmt::format("{} ago, of step {}, by {}", time_in_words(newest->age), newest->step,
-                     newest->peer.brief());
+  return fmt::format("{} ago, of averaging step {}, by {}", time_in_words(newest->age),
+                     newest->step, newest->peer.brief());
 }
 
 std::string agreement_in_words(const Diagnosis& diagnosis) {
@@ -92,10 +92,11 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
                                        const std::vector<MemberStatus>& helpers) {
   std::vector<std::string> lines{
       "", fmt::format(health_columns, "peer", "activity", "complete", "round", "waited for", "sent",
-                      "received", "work", "goodput (top loss)", "name")};
+                      "received", "work", "goodput", "main overhead", "name")};
   for (const MemberStatus& member : members) {
     lines.push_back(health_line(member, diagnosis));
   }
+  lines.emplace_back(health_legend);
   if (!helpers.empty()) {
     lines.emplace_back();
     lines.push_back(fmt::format(helper_columns, "helper", "sent", "received", "address", "name"));
@@ -104,7 +105,8 @@ std::vector<std::string> health_report(const Diagnosis& diagnosis,
   lines.emplace_back();
   lines.push_back(std::string("State:            ") + name_of(diagnosis.state));
   if (diagnosis.cadence) {
-    lines.push_back(fmt::format("Optimizer step:   {}", diagnosis.position));
+    lines.push_back(fmt::format("Optimizer step:   {} of the run (parallel local steps count once)",
+                                diagnosis.position));
     lines.push_back("Auto mode:        " + diagnosis.cadence->sentence());
     lines.push_back("Traffic:          " + diagnosis.cadence->traffic_sentence());
   }

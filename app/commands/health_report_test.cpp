@@ -19,10 +19,10 @@ TEST(HealthReport, ListsHelpersApartFromTrainers) {
   const auto lines = health_report(diagnose({}, {}, members, helpers), members, helpers);
   EXPECT_EQ(lines.at(2),
             "00000000  training          75%     1.5 s        0 ms     2.5 GB     0.0 kB  "
-            "   -  90% (waiting)       gpu {0}");
-  EXPECT_TRUE(lines.at(4).starts_with("helper"));
-  EXPECT_TRUE(lines.at(5).ends_with("192.0.2.1:4000         relay"));
-  EXPECT_EQ(lines.back(), "Last checkpoint:  10 min ago, of step 0, by 00000000");
+            "   -      90%  waiting        gpu {0}");
+  EXPECT_TRUE(lines.at(5).starts_with("helper"));
+  EXPECT_TRUE(lines.at(6).ends_with("192.0.2.1:4000         relay"));
+  EXPECT_EQ(lines.back(), "Last checkpoint:  10 min ago, of averaging step 0, by 00000000");
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ TEST(MemberTable, MarksWhomOthersLostUntilItGoesOn) {
                  {all[2].id, 37, LossReason::silent}};
   const auto lines = member_table(*Grid::parse("3"), all);
   ASSERT_EQ(lines.size(), 4u);
-  EXPECT_TRUE(lines[2].ends_with("lost in step 37")) << lines[2];
+  EXPECT_TRUE(lines[2].ends_with("lost in averaging step 37")) << lines[2];
   EXPECT_EQ(lines[3].find("lost"), std::string::npos) << "it goes on: " << lines[3];
 }
 

@@ -65,15 +65,17 @@ void print(const Output& output, const Peer& watcher, const std::vector<MemberSt
   const bool is_auto = plan.mode == TrainingMode::automatic;
   const std::uint64_t steps = is_auto ? last_position(plan) : plan.steps;
   const std::string length =
-      plan.samples > 0 ? fmt::format("{} samples long, of which {:.0f} are done", plan.samples,
-                                     diagnosis.facts.samples)
+      plan.samples > 0 ? fmt::format("{} samples long, of which about {:.0f} are done",
+                                     plan.samples, diagnosis.facts.samples)
       : steps == 0     ? "endless"
                    : fmt::format("{} {} step{} long", steps, is_auto ? "optimizer" : "averaging",
                                  steps == 1 ? "" : "s");
-  output.say(fmt::format("{}, grid {}, {} peer{}; the run is {}\n",
-                         plan.model.empty() ? "Unnamed model" : plan.model, grid.text(),
-                         members.size(), members.size() == 1 ? "" : "s", length));
+  output.say(fmt::format("{}, {}, {} peer{}; the run is {}\n",
+                         plan.model.empty() ? "Unnamed model" : plan.model,
+                         is_auto ? "auto mode" : "grid " + grid.text(), members.size(),
+                         members.size() == 1 ? "" : "s", length));
   for (const std::string& line : member_table(grid, members)) output.say(line);
+  output.say(member_legend);
   for (const std::string& line : health_report(diagnosis, members, helpers)) output.say(line);
   const bool is_worth_passing_on = !watcher.invite().watch_only && !is_premade(watcher.invite());
   if (is_worth_passing_on) output.say("\n" + how_to_join(plan, invite));

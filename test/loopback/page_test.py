@@ -135,17 +135,23 @@ class Page(LightTest):
         self.assertGreater(status["rounds"]["complete_share"], 0)
         self.assertEqual(status["checkpoint"]["peer"], self.started["peer"])
         self.assertTrue(all(member["bytes_sent"] for member in status["members"]))
-        self.assertIn(ODD_NAME + "\n", run("status", self.started["invite"]).stdout)
+        text = run("status", self.started["invite"]).stdout
+        self.assertIn(ODD_NAME + "\n", text)
+        self.assertIn(f", grid {status['grid']}, ", text)
 
     def test_status_of_an_auto_run(self) -> None:
         self.begin_in_auto_mode()
         status, = events(run("status", self.started["invite"], "--json").stdout)
         self.assertEqual(status["auto"]["optimizer_steps"], 10**9)
         text = run("status", self.started["invite"]).stdout
-        for line in ("the run is 1000000000 optimizer steps long", r"Optimizer step: +[1-9]\d*",
-                     "Auto mode: +" + CADENCE, "Traffic: +" + TRAFFIC):
+        for line in ("the run is 1000000000 optimizer steps long",
+                     r"Optimizer step: +[1-9]\d* of the run \(parallel local steps count once\)",
+                     "Auto mode: +" + CADENCE, "Traffic: +" + TRAFFIC,
+                     r", auto mode, \d peers?; .*", "peer +averaging step +local steps .*",
+                     "  averaging step: .*", "  local steps: .*", "  goodput: .*"):
             with self.subTest(line):
                 self.assertRegex(text, line + "\n")
+        self.assertNotRegex(text, r"\bgrid |top loss")
 
     def test_a_helper_is_listed_apart(self):
         self.begin("--page", "0")

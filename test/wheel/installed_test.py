@@ -154,7 +154,7 @@ class Library(Test):
             for peer in peers:
                 if peer.poll() is not None:
                     self.fail(peer.stdout.read())
-        self.assertRegex(run(MOSHPIT, "status", invite), r"(?m)^\w.*, grid .*, 2 peers")
+        self.assertRegex(run(MOSHPIT, "status", invite), r"(?m)^\w.*, auto mode, 2 peers")
         first, second = (re.findall(r"^done: loss \S+ checksum (\S+)$", output, re.MULTILINE)
                          for output in self.finish(peers))
         self.assertEqual(len(first), 1)
