@@ -73,6 +73,15 @@ def logged(result, key, of="epoch"):
 
 
 class Transformers(OptimizerRuns):
+    def test_the_two_losses_are_explained_once(self):
+        def messages():
+            with self.assertLogs("moshpit") as logs:
+                train(self.folder(), 1, pause=0, max_steps=10)
+            return logs.output
+
+        (line,) = [one for one in self.fork(messages).result() if "moshpit/loss" in one]
+        self.assertRegex(line, "'loss' .*this machine.*'moshpit/loss' .*all machines")
+
     def test_the_progress_bar_ends_full_although_others_have_made_half_of_the_steps(self):
         def bar_at_the_end(folder):
             bar = mock.Mock(n=0, total=None)

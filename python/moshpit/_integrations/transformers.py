@@ -118,6 +118,9 @@ class TransformersRun(TrainerCallback):
         self.optimizer = self._patches.enter_context(optimizer)
         self._share_data(loader, optimizer, state)
         self._claim_output_dir(args)
+        if optimizer._ranks.index == 0 and not optimizer.finished:
+            log.logger.info("In the Trainer's logs, 'loss' and the step count are this machine's. "
+                            "'moshpit/loss' is the mean of the latest step's loss on all machines.")
         if args.load_best_model_at_end and optimizer._ranks.index == 0:
             self._best = BestModel(optimizer._feed.board, optimizer._membership._relay)
         self._patches.set(args, "max_grad_norm", 0.0)
