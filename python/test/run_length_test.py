@@ -119,6 +119,11 @@ class Fleet(OptimizerRuns):
                 self.assertLess(sum(own for own, *_ in results), 260, plan)
                 self.assertGreater(results[0][2]["throughput"], 1.3, plan)
 
+    def test_a_finished_run_goes_on_with_a_few_more_samples(self):
+        folder = self.folder()
+        done = sum(own for own, *_ in self.together({}, {}, run=folder, **in_samples(300)))
+        self.assertGreater(train(run=folder, **in_samples(done + 20))[0], 10)
+
     def test_one_machine_ends_the_run_for_all(self):
         for plan in PLANS:
             folder = self.folder()

@@ -37,7 +37,7 @@ bool has_ended_for(const Checkpoint& checkpoint, const RunPlan& plan, std::uint6
   const RunPlan& old = checkpoint.plan;
   if (plan.samples > 0) {
     const auto samples = static_cast<double>(plan.samples);
-    return plan.samples <= old.samples || noted_amount(checkpoint, work_note) >= samples;
+    return plan.samples <= old.samples || work_in(checkpoint) >= samples;
   }
   const std::uint64_t done = optimizer_steps_in(checkpoint);
   const bool was_early = old.samples == 0 && steps_for(old, done) < old.steps;

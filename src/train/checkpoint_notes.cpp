@@ -43,6 +43,12 @@ double noted_amount(const Checkpoint& checkpoint, std::string_view name) {
   return amount > 0 && std::isfinite(amount) ? amount : 0;
 }
 
+double work_in(const Checkpoint& checkpoint) {
+  const double work = noted_amount(checkpoint, work_note);
+  const double samples = noted_amount(checkpoint, samples_note);
+  return samples > 0 ? std::min(work, samples) : work;
+}
+
 std::uint64_t position_in(const Checkpoint& checkpoint) {
   constexpr double largest = 0x1p53;
   return static_cast<std::uint64_t>(std::min(noted_amount(checkpoint, position_note), largest));
@@ -87,7 +93,7 @@ void load_optimizer_state(const Checkpoint& checkpoint, const TrainedModel& mode
 
 void load_state(const Checkpoint& checkpoint, SharedState& training) {
   training.load_state(checkpoint.values_of(state_section), checkpoint.step,
-                      Training::Standing::level, noted_amount(checkpoint, work_note));
+                      Training::Standing::level, work_in(checkpoint));
   unmap_spilled(checkpoint);
   training.reach(position_in(checkpoint));
   if (const double samples = noted_amount(checkpoint, samples_note); samples > 0)

@@ -27,6 +27,9 @@ inline constexpr const char* finished_note = "finished";
 
 // 0 unless the checkpoint has a note of this name with a finite, positive number.
 double noted_amount(const Checkpoint& checkpoint, std::string_view name);
+// The noted work, up to the noted samples. The last average of an auto run counts again the steps
+// that were saved for it.
+double work_in(const Checkpoint& checkpoint);
 
 // Its notes and sections. Requires: the arguments outlive the source, and stay as they are.
 CheckpointSource checkpoint_of(Training& training, const TrainedModel& model, const RunPlan& plan);
