@@ -51,4 +51,11 @@ Result<Invite> invite_to_watch(const std::string& argument, const std::string& f
                    "started, or give the run's invite.");
 }
 
+bool has_finished_run(const std::string& argument) {
+  std::string step;
+  std::string mark;
+  std::ifstream(native_path(argument) / "peers" / "saved") >> step >> mark;
+  return !argument.empty() && mark == "final";
+}
+
 }  // namespace moshpit

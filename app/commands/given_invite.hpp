@@ -20,5 +20,7 @@ Result<std::optional<Invite>> given_invite(const std::string& argument, const st
 Result<Invite> required_invite(const std::string& argument, const std::string& file);
 // The argument may also be a run's shared folder.
 Result<Invite> invite_to_watch(const std::string& argument, const std::string& file);
+// Whether the argument is a shared folder whose last save was the final one.
+bool has_finished_run(const std::string& argument);
 
 }  // namespace moshpit

@@ -14,7 +14,13 @@ inline Result<Peer> join_as_watcher(const std::string& argument, const std::stri
   PeerOptions watcher;
   watcher.outbound_only = true;
   watcher.observer = true;
-  return Peer::join_run(*invite, "", 0, watcher);
+  auto peer = Peer::join_run(*invite, "", 0, watcher);
+  if (peer || peer.error().code() != ErrorCode::unreachable || !has_finished_run(argument))
+    return peer;
+  return Error(ErrorCode::unreachable,
+               "The run in " + argument +
+                   " is complete, and no peer answers any more. To get its model, use "
+                   "moshpit export FOLDER FILE.");
 }
 
 }  // namespace moshpit

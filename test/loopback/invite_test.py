@@ -163,6 +163,14 @@ class PremadeInvite(ProgramTest):
         status = run("status", self.folder)
         self.assertEqual(status.returncode, 0, status.stderr)
 
+    def test_status_says_that_the_run_of_a_shared_folder_is_complete(self):
+        member = self.member(*self.command, "--listen", "127.0.0.1:0")
+        (self.folder / "invite").write_text(member.next("member")["invite"])
+        member.leave()
+        (self.folder / "peers").mkdir()
+        (self.folder / "peers" / "saved").write_text("12 final\n")
+        self.refused(run("status", self.folder), "is complete", "moshpit export")
+
     def test_a_missing_or_wrong_invite_is_named(self):
         file = self.folder / "invite"
         self.refused(run("invite", "new", "0.0.0.0:4000"), "0.0.0.0:4000")
