@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.hpp"
+#include "base/spare_memory.hpp"
 
 namespace moshpit {
 namespace {
@@ -122,9 +123,11 @@ Task<Bytes> FleetService::answer(Contact /*from*/, Bytes /*question*/) { co_retu
 
 void FleetService::hear(const PeerId& from, Bytes message) {
   auto decoded = network_.is_observer(from) ? std::nullopt : decode_fleet_message(message);
+  const std::size_t bytes = message.size();
+  give_memory(std::move(message));
   if (!decoded) return;
   if (StepPart* const part = std::get_if<StepPart>(&*decoded))
-    return take(from, std::move(*part), message.size());
+    return take(from, std::move(*part), bytes);
   std::visit([&](auto& content) { take(from, std::move(content)); }, *decoded);
   follow_election();
   changed_.set();
