@@ -118,7 +118,7 @@ TEST(Image, PrintersColoursBecomeLight) {
 TEST(Image, AnySubsamplingIsDecoded) {
   Bytes file = jpeg_of(plain(8 * 8, {200, 100, 50}), 8, 8, TJPF_RGB, TJSAMP_420);
   const Bytes two_by_two{1, 0x22, 0};
-  std::ranges::search(file, two_by_two)[1] = 0x14;
+  std::search(file.begin(), file.end(), two_by_two.begin(), two_by_two.end())[1] = 0x14;
   Bytes planes(64, 200);
   planes.resize(128, 100);
   planes.resize(192, 50);
@@ -128,7 +128,7 @@ TEST(Image, AnySubsamplingIsDecoded) {
 TEST(Image, SixteenBitsAreAsBrightAsEight) {
   Bytes file = png_of(plain(4, {128, 128}), 2, 2, PNG_FORMAT_LINEAR_Y);
   const std::string_view gamma = "gAMA";  // which other programs leave out
-  const auto chunk = std::ranges::search(file, gamma).begin() - 4;
+  const auto chunk = std::search(file.begin(), file.end(), gamma.begin(), gamma.end()) - 4;
   file.erase(chunk, chunk + 16);
   EXPECT_EQ(decode_image(file, {1, 2, 2}, "a").value(), Bytes(4, 128));
 }

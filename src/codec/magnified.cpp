@@ -125,7 +125,8 @@ void Magnifier::find_values(const Stretch& stretch) {
   }
   std::ranges::sort(values_, {},
                     [](const Value& one) { return std::pair(one.place, -one.factor); });
-  values_.erase(std::ranges::unique(values_, {}, &Value::place).begin(), values_.end());
+  const auto same_place = [](const Value& a, const Value& b) { return a.place == b.place; };
+  values_.erase(std::unique(values_.begin(), values_.end(), same_place), values_.end());
 }
 
 std::span<const float> Magnifier::magnify(std::span<const float> stretch,

@@ -21,6 +21,9 @@ BANNED_EVERYWHERE = [
      r"src/peer/meeting\.cpp",  # the caller's thread, between two peers that each have a loop
      "nobody sleeps; a coroutine waits for the loop"),
     (r"(?<!_)\bassert\s*\(", r".*", r"$^", "a bug asserts in every build: MOSHPIT_ASSERT"),
+    (r"\b(ranges::(subrange|unique|remove|remove_if|(stable_)?partition|equal_range|rotate|"
+     r"search|search_n|find_end)\b|views::)", r".*", r"$^",
+     "clang 14 cannot compile the views of libstdc++ 12: use the algorithm with iterators"),
 ]
 
 EXPERIMENTS = r"lab/experiment/(?!runners/)"

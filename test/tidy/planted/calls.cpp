@@ -23,6 +23,8 @@ void calls() {
   // next line: banned_calls
   throw 1;
   // next line: banned_calls
+  std::ranges::unique(values);
+  // next line: banned_calls
   std::fprintf(stderr, "no");
   // next line: banned_calls
   std::cout << 1;
