@@ -82,6 +82,14 @@ class Transformers(OptimizerRuns):
         (line,) = [one for one in self.fork(messages).result() if "moshpit/loss" in one]
         self.assertRegex(line, "'loss' .*this machine.*'moshpit/loss' .*all machines")
 
+    def test_a_finished_run_keeps_its_step_count_and_its_model(self):
+        folder = self.folder()
+        options = {"pause": 0, "max_steps": 10, "save_strategy": "steps", "save_steps": 5}
+        first, again = (self.fork(lambda: train(folder, 1, **options)).result() for _ in range(2))
+        self.assertEqual(again["value"], first["value"])
+        self.assertEqual(sorted(one.name for one in folder.glob("output/checkpoint-*")),
+                         ["checkpoint-10", "checkpoint-5"])
+
     def test_the_progress_bar_ends_full_although_others_have_made_half_of_the_steps(self):
         def bar_at_the_end(folder):
             bar = mock.Mock(n=0, total=None)

@@ -129,6 +129,8 @@ class TransformersRun(TrainerCallback):
                               lambda *_, **__: self._trainer.accelerator.unscale_gradients())
         self._global_step = max(state.global_step, self.optimizer.steps_done)
         self.optimizer._loop.remember("transformers", self)
+        if optimizer.finished:  # the Trainer always makes a step, which then stands for the last
+            self._global_step = max(0, self._global_step - 1)
         state.global_step = self._trainer._globalstep_last_logged = self._global_step
         self._trainer._initial_global_step = self._global_step
         state.max_steps = max(1, state.global_step + self._steps_left())
