@@ -13,6 +13,7 @@
 #include "base/address.hpp"
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "base/spare_memory.hpp"
 #include "common.pb.h"
 #include "moshpit/ids.hpp"
 
@@ -62,8 +63,11 @@ bool parse_long(Message& message, ByteView bytes) {
 
 template <class Message>
 Bytes serialise(const Message& message) {
-  Bytes out(message.ByteSizeLong());
-  message.SerializeToArray(out.data(), static_cast<int>(out.size()));
+  // Many large messages are queued at once, and the allocator would return their pages.
+  const std::size_t size = message.ByteSizeLong();
+  Bytes out = take_memory(size);
+  out.resize(size);
+  message.SerializeToArray(out.data(), static_cast<int>(size));
   return out;
 }
 

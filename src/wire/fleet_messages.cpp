@@ -5,7 +5,6 @@
 #include <cmath>
 #include <utility>
 
-#include "base/spare_memory.hpp"
 #include "fleet.pb.h"
 #include "wire/common.hpp"
 #include "wire/group.hpp"
@@ -248,12 +247,7 @@ std::optional<FleetMessage> read_from(const proto::Signal& in) {
 Bytes encode(const FleetMessage& message) {
   InOneBlock<proto::Message> out;
   std::visit([&](const auto& content) { write_to(*out, content); }, message);
-  // All parts of a fragment are queued at once, and the allocator would return their pages.
-  const std::size_t size = out->ByteSizeLong();
-  Bytes bytes = take_memory(size);
-  bytes.resize(size);
-  out->SerializeToArray(bytes.data(), static_cast<int>(size));
-  return bytes;
+  return serialise(*out);
 }
 
 std::optional<FleetMessage> decode_fleet_message(ByteView bytes) {
