@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/fragments.hpp"
+
 namespace moshpit {
 namespace {
 
@@ -9,8 +11,8 @@ namespace {
 constexpr std::uint64_t periods_shared = 3;
 // Where a period is a step or two, an editor often has nothing packed when its turn comes.
 constexpr std::uint64_t least_steps_shared = 20;
-// The next step may have begun already, and all members must change their roles in the same one.
-constexpr std::uint64_t steps_of_notice = 2;
+// The next steps may have begun already, and all members must change their roles in the same one.
+constexpr std::uint64_t steps_of_notice = most_steps_at_once;
 
 }  // namespace
 
