@@ -123,6 +123,20 @@ TEST_F(Script, AnEditThatTheMachinesMakeAtDifferentTimesHoldsWhole) {
   for (const std::size_t peer : {0, 1, 2}) EXPECT_EQ(training(peer).mishaps().dropped, 0U) << peer;
 }
 
+// The others' mean may be under way, or waiting for its pass, when the last machine edits.
+TEST_F(Script, AnEditIsNotAddedToTheSameEditOfTheOthers) {
+  for (Duration later = 100ms; later < 1s; later += 100ms) {
+    start({.speeds = {1, 1, 1}, .steps = 100});
+    fleet->run_for(5s);
+    edit(0);
+    edit(1);
+    fleet->run_for(later);
+    edit(2);
+    expect_one_model_within(30s);
+    EXPECT_NEAR(share_of_edit(), 1, 0.02) << seconds(later);
+  }
+}
+
 TEST_F(Script, TheEditOfAMinorityIsAnOutlier) {
   start({.steps = 200});
   fleet->run_for(10s);

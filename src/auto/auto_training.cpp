@@ -50,7 +50,10 @@ void AutoTraining::end_run() {
 void AutoTraining::weights_edited() {
   edit_.happened(turns_.latest_step(), local_steps());
   has_unpacked_edit_ = true;
-  for (std::uint32_t i = 0; i < plan_.fragments; ++i) replica_.lineage(i).forget_usual_norms();
+  for (std::uint32_t i = 0; i < plan_.fragments; ++i) {
+    replica_.lineage(i).forget_usual_norms();
+    local_.changes()[i].weights_edited();
+  }
 }
 
 // The last average cannot wait for a majority, so the members' updates are compared as always.

@@ -20,6 +20,7 @@ std::optional<PackedWork> OwnChange::take_work() {
   steps_waiting_ = 0;
   if (!waiting_) return std::nullopt;
   under_way_ = waiting_->change;
+  edit_.work_taken();
   std::ranges::transform(explained_, waiting_->fresh, explained_.begin(), std::plus());
   return std::exchange(waiting_, std::nullopt);
 }
@@ -41,8 +42,10 @@ void OwnChange::wait_with_rest_of(const Packed& taken) {
   waiting_ = PackedWork{.change = std::move(rest), .is_partial = true};
 }
 
-void OwnChange::step_ended(Values anchor, Packed taken, Merge merge, const Packed& mean) {
+void OwnChange::step_ended(Values anchor, Packed taken, Merge merge, const Packed& mean,
+                           const Packed& others_edit) {
   taken.empty() ? step_failed() : wait_with_rest_of(taken);
+  if (edit_.step_ended(taken, others_edit)) waiting_.reset();  // it would bring the edit again
   if (!std::exchange(under_way_, {}).empty()) taken_.push_back({std::move(taken), merge.pull});
   if (!mean.empty() && kept_means_.size() < most_kept_means && base_.data() == anchor_.data()) {
     kept_means_.push_back(mean);
@@ -83,6 +86,11 @@ void OwnChange::continue_work() {
   steps_ahead_ = 1;
 }
 
+void OwnChange::weights_edited() {
+  edit_.happened(chunks_.size());
+  waiting_.reset();
+}
+
 bool OwnChange::has_work_in(Codec codec) const {
   return waiting_ && waiting_->change.chunks[0].codec == codec &&
          !(waiting_->is_partial && under_way_.empty());
@@ -101,6 +109,7 @@ DriftOrder OwnChange::drift_order(const PassOrder& order) const {
 Pass OwnChange::begin_pass(const PassOrder& order) {
   if (order.copies_weights && waiting_) waiting_->weights = {};  // to make room for the next copy
   Pass pass{range_, chunks_, order, base_, anchor_, is_discarded_, taken_};
+  for (const Packed& mean : edit_.skipped()) pass.taken.push_back({mean, 1});
   pass.means = kept_means_;
   pass.under_way = under_way_;
   pass.rounding_seed = roundings_.next();
@@ -131,6 +140,7 @@ void OwnChange::end_pass(const PassOrder& order, PassResult result) {
   std::ranges::transform(explained_, result.rest, explained_.begin(), std::plus());
   base_ = anchor_;
   taken_.clear();
+  edit_.pass_ended();
   kept_means_.clear();
   merges_ = {0, 0};
   latest_lead_ = {};

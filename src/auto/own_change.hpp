@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "auto/pass.hpp"
+#include "auto/unsent_edit.hpp"
 #include "auto/update_rule.hpp"
 #include "base/fragments.hpp"
 #include "base/random.hpp"
@@ -44,8 +45,9 @@ class OwnChange {
   // The step has ended without a mean.
   void step_failed();
   // It has moved the anchor by its mean. `taken` has the chunks of the work that are in that mean,
-  // and empty others.
-  void step_ended(Values anchor, Packed taken, Merge merge, const Packed& mean = {});
+  // and empty others. `others_edit` is as in UnsentEdit.
+  void step_ended(Values anchor, Packed taken, Merge merge, const Packed& mean = {},
+                  const Packed& others_edit = {});
   // The anchor was replaced, and the local work stays on top of it.
   void anchor_jumped(Values anchor);
   // Lets go of its memory. Requires: anchor_jumped() and discard() follow at once.
@@ -63,6 +65,8 @@ class OwnChange {
     ++steps_ahead_;
     drift_.local_step_ended();
   }
+  // A pack follows.
+  void weights_edited();
   void take_back_steps(std::uint64_t count) { steps_ahead_ -= std::min(steps_ahead_, count); }
   // The averaging side must not run between these two. A pass that has changed nothing need not
   // end.
@@ -101,6 +105,7 @@ class OwnChange {
   Packed under_way_;
   KeptZeros zeros_;
   Drift drift_;
+  UnsentEdit edit_;
   // Of the means that the weights lack.
   std::vector<TakenWork> taken_;
   Merge merges_{0, 0};     // their sum

@@ -293,8 +293,12 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
   Packed taken;
   if (step.work && had_weight)
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);
+  Packed others_edit = step.order.edit == EditRole::none ? Packed() : review.mean;
+  for (std::size_t i = 0; i < others_edit.chunks.size() && had_weight; ++i) {
+    if (outcome.chunks[i] == ChunkOutcome::averaged) others_edit.chunks[i] = {};
+  }
   change.step_ended(replica_.anchor(step.fragment), std::move(taken),
-                    is_merged ? part.rule.merge() : Merge(), review.mean);
+                    is_merged ? part.rule.merge() : Merge(), review.mean, others_edit);
 }
 
 // It comes back with the members' state, when this peer catches up.
