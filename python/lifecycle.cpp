@@ -13,6 +13,13 @@
 namespace moshpit {
 namespace {
 
+template <auto Find>
+std::vector<std::string> sentences_of(const std::vector<MemberStatus>& members) {
+  std::vector<std::string> sentences;
+  for (const RunFinding& one : Find(members)) sentences.push_back(one.sentence);
+  return sentences;
+}
+
 Course decide_for(const RunPlan& wanted, std::uint64_t steps,
                   const std::optional<std::string>& invite, const Checkpoint* checkpoint) {
   Circumstances circumstances{wanted, steps, {}, checkpoint};
@@ -134,11 +141,9 @@ void add_lifecycle(py::module_& module) {
   add_course(module);
   add_bulletins(module);
   add_extras(module);
-  module.def("_odd_setups", [](const std::vector<MemberStatus>& members) {
-    std::vector<std::string> sentences;
-    for (const RunFinding& one : findings_on_setups(members)) sentences.push_back(one.sentence);
-    return sentences;
-  });
+  module.def("_odd_setups", &sentences_of<findings_on_setups>);
+  module.def("_odd_losses", &sentences_of<findings_on_losses>);
+  module.def("_has_company", [](const StepReport& report) { return !shared_with(report).empty(); });
   module.def("_sections", &sections_of);
   module.def("_resized", &resized);
   py::class_<CheckpointPolicy>(module, "_CheckpointPolicy")

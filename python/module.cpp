@@ -117,9 +117,9 @@ The first peer chooses the plan, and the others receive it when they join. Use p
 the plan for a model, or RunPlan(elements=1000, grid="4x4") to average arrays without training.
 Every field below is also a keyword argument. Durations are in seconds.)")
       .def(py::init([](const py::kwargs& fields) { return with_plan_fields(RunPlan(), fields); }))
-      .def_readwrite(
-          "mode", &RunPlan::mode,
-          "\"moshpit-sgd\" (local SGD), \"collective\" (one large batch) or \"outer\" (DiLoCo).")
+      .def_readwrite("mode", &RunPlan::mode,
+                     "\"auto\", \"moshpit-sgd\" (local SGD), \"collective\" (one large batch) or "
+                     "\"outer\" (DiLoCo).")
       .def_readwrite("grid", &RunPlan::grid,
                      "The grid that forms the groups. \"4x4\" has groups of 4 and 2 dimensions.")
       .def_readwrite("rounds", &RunPlan::rounds,

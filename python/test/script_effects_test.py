@@ -56,6 +56,36 @@ class Fleet(OptimizerRuns):
             layer = self.together(peers, id, draw, lambda model: model[0].weight, lr=1e-6, **plan)
             self.assert_close(layer, torch.full_like(layer, 3), 0.15)
 
+    def warnings_of(self, peers, after_step, loss_of=lambda index: 1.0):
+        folder = self.folder()
+
+        def peer(index):
+            model = wide_model()
+            with start(model, run=folder, min_peers=peers, steps=150, lr=1e-6) as optimizer, \
+                    self.assertLogs("moshpit") as logs:
+                while not optimizer.finished:
+                    time.sleep(0.02)
+                    optimizer.zero_grad()
+                    model(torch.full((4,), float(index))).sum().backward()
+                    optimizer.step(loss=loss_of(index))
+                    after_step(model, optimizer.steps_done - 8 * index)
+            return [one for one in logs.output if one.startswith("WARNING")]
+
+        return [one.result() for one in [self.fork(peer, index) for index in range(peers)]]
+
+    def test_a_machine_that_withholds_its_edit_is_not_alone(self):
+        def draw(model, done):
+            if done >= 60 and not hasattr(model, "is_drawn"):
+                model.is_drawn = True
+                model[0].weight.data.fill_(3)
+
+        self.assertEqual(self.warnings_of(2, draw), [[], []])
+
+    def test_every_machine_warns_once_of_one_whose_loss_stands_out(self):
+        for said in self.warnings_of(3, lambda *_: None, lambda index: 2.3 if index else 9.0):
+            self.assertEqual(len(said), 1, said)
+            self.assertIn("is about 9, and that of the others 2.3.", said[0])
+
     def test_pruned_weights_end_as_zeros(self):
         def mask(model):
             model[0].weight.data[::2] = 0

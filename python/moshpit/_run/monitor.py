@@ -13,7 +13,9 @@ from moshpit._moshpit import (
     Peer,
     StepReport,
     _extras_are_wanted,
+    _has_company,
     _is_paused,
+    _odd_losses,
     _odd_setups,
 )
 
@@ -21,7 +23,7 @@ _TICK = 0.5  # seconds
 _LOOKUP_PER_PEER = 0.25  # seconds between two lookups of the members, for each of them
 _QUIET = 5.0  # seconds of waiting that are not worth a line
 _REPEAT = 30.0  # seconds between two lines about the same wait
-_ALONE_REPEAT = 300.0
+_WARNING_REPEAT = 300.0  # seconds between two warnings of the same kind
 _ALONE_AFTER = 2  # averaging steps; one step alone happens on a grid with holes
 
 
@@ -87,9 +89,9 @@ class Monitor:
                     self._lost_at[peer] = report.step
                     self._others.pop(peer, None)
                     logger.info("Lost a peer, %s: %s", self._count(), reason)
-        is_alone = all(one.outcome != "averaged" for one in rounds)
+        is_alone = not _has_company(report) and all(one.outcome != "averaged" for one in rounds)
         self._steps_alone = self._steps_alone + 1 if is_alone else 0
-        if self._steps_alone >= _ALONE_AFTER and self._is_due("alone", _ALONE_REPEAT):
+        if self._steps_alone >= _ALONE_AFTER and self._is_due("alone", _WARNING_REPEAT):
             logger.warning("This machine is training alone: %s", self._why_alone())
 
     def look_up_members(self) -> None:
@@ -103,6 +105,9 @@ class Monitor:
                 if sentence not in self._odd_setups:
                     self._odd_setups.add(sentence)
                     logger.warning("%s", sentence)
+            losses = _odd_losses(list(members.values()))
+            if losses and self._is_due("loss", _WARNING_REPEAT):
+                logger.warning("%s", " ".join(losses))
             for member in members.values():
                 if member.data_digest and member.id != self._id:
                     self._digests[member.data_digest] = member.id
