@@ -31,20 +31,21 @@ Spare& spare() {
   return spare;
 }
 
+Bytes fresh_memory(std::size_t capacity) {
+  Bytes memory;
+  memory.reserve(capacity);
+  return memory;
+}
+
 }  // namespace
 
 Bytes take_memory(std::size_t bytes) {
-  const bool small = bytes < smallest;
-  const std::size_t capacity =
-      small ? bytes : (bytes + granularity - 1) / granularity * granularity;
+  if (gone || bytes < smallest) return fresh_memory(bytes);
+  const std::size_t capacity = (bytes + granularity - 1) / granularity * granularity;
   auto& [frames, all] = spare();
   const auto fitting = frames.find(capacity);
-  Bytes memory;
-  if (fitting == frames.end() || fitting->second.empty()) {
-    memory.reserve(capacity);
-    return memory;
-  }
-  memory = std::move(fitting->second.back());
+  if (fitting == frames.end() || fitting->second.empty()) return fresh_memory(capacity);
+  Bytes memory = std::move(fitting->second.back());
   fitting->second.pop_back();
   all -= capacity;
   return memory;

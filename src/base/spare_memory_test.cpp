@@ -49,5 +49,15 @@ TEST(SpareMemory, AnotherThreadHasItsOwn) {
   EXPECT_FALSE(take_memory(large).empty());
 }
 
+TEST(SpareMemory, WhatOutlivesItsThreadGetsFreshMemory) {
+  struct Late {
+    ~Late() { EXPECT_TRUE(take_memory(large).empty()); }
+  };
+  std::thread([] {
+    static thread_local const Late late;  // is destroyed after the spare memory
+    give_memory(frame_of(large));
+  }).join();
+}
+
 }  // namespace
 }  // namespace moshpit
