@@ -146,7 +146,8 @@ class Buckets(OptimizerRuns):
     def test_no_step_uses_the_bucket_and_training_outlasts_an_outage(self):
         def machine():
             model, optimizer = start(run=url("outage"), steps=10**6, checkpoint_every=0.2)
-            bucket_client._BRIEF = bucket_client._RETRIES = datetime.timedelta(seconds=1)
+            for timeout in ("_BRIEF", "_PATIENT", "_RETRIES"):  # an outage may begin in an upload
+                setattr(bucket_client, timeout, datetime.timedelta(seconds=1))
             bucket_client._client_for.cache_clear()
             started.release()
             threads, client = set(), bucket.BucketPath.client
