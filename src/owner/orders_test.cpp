@@ -4,6 +4,7 @@
 #include "base/sanitized.hpp"
 #include "moshpit/trained_model.hpp"
 #include "peer/helper_peer.hpp"
+#include "test/support/network_test_swarm.hpp"
 #include "test/support/order_world.hpp"
 
 namespace moshpit {
@@ -199,6 +200,25 @@ TEST(Orders, AHelpersInviteCarriesThePlanButNothingOfTheModel) {
       EXPECT_EQ(one->plan_questions, 1U);
     }
   }
+}
+
+TEST(Orders, NothingThatFollowsAForgedOrderIsHeard) {
+  SimulatedOwner owner;
+  sim::World world(1);
+  sim::Host& first = world.add_host();
+  sim::Host& second = world.add_host();
+  auto& alice = first.start<Member>(first, owner.membership_for({"alice"}));
+  auto& bob = second.start<Member>(second, owner.membership_for({"bob"}));
+  bob.connect(alice.contact());
+  world.run_until(Time{} + 1s);
+  first.freeze();  // so that it finds all three messages at once
+  bob.network.tell(first.id(), Protocol::match, to_bytes("before"), Priority::control);
+  bob.network.tell(first.id(), Protocol::orders, to_bytes("forged"), Priority::control);
+  bob.network.tell(first.id(), Protocol::match, to_bytes("after"), Priority::control);
+  world.run_until(Time{} + 1500ms);
+  first.thaw();
+  world.run_until(Time{} + 2s);
+  EXPECT_EQ(alice.heard, std::vector<std::string>{"before"});
 }
 
 TEST(Orders, ARemovedMemberCannotUseAHelper) {
