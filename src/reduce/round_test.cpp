@@ -44,15 +44,30 @@ class FullLink final : public sim::WrappedLink {
 };
 
 // At every moment a part of a frame has just come.
-class SlowLink final : public sim::WrappedLink {
+class SlowLink : public sim::WrappedLink {
  public:
   SlowLink(std::unique_ptr<Link> real, Loop& loop) : WrappedLink(std::move(real)), loop_(loop) {}
 
   Time last_moved() const override { return loop_.now(); }
   bool reads_slowly() const override { return true; }
 
- private:
+ protected:
   Loop& loop_;
+};
+
+// The frame after the greeting takes an hour, and pings wait behind it.
+class EndlessFrameLink final : public SlowLink {
+ public:
+  using SlowLink::SlowLink;
+
+  Task<std::optional<Bytes>> receive() override {
+    if (std::exchange(is_greeted_, true)) co_await loop_.sleep_for(1h);
+    auto frame = co_await SlowLink::receive();
+    co_return frame;
+  }
+
+ private:
+  bool is_greeted_ = false;
 };
 
 using MakeLink = std::function<std::unique_ptr<Link>(std::unique_ptr<Link>, Loop&)>;
@@ -162,6 +177,15 @@ TEST(Round, WhoHoldsWhatOthersLackHandsAllOfItOn) {
     EXPECT_EQ(report.take_overs, 1u);
     EXPECT_EQ(group.after(member).values, group.after(1).values);
   }
+}
+
+TEST(Round, AMemberThatReadsALongFrameKeepsItsLink) {
+  RoundWorld group(1, 2, 5000);
+  introduce(group, [](std::unique_ptr<Link> link, Loop& loop) -> std::unique_ptr<Link> {
+    return std::make_unique<EndlessFrameLink>(std::move(link), loop);
+  });
+  group.world.run_until(group.world.now() + 20s);
+  EXPECT_TRUE(group.peers[1]->network.connected(group.members[0].id));
 }
 
 TEST(Round, AMemberWithoutALinkIsUnreachableAndAFrozenOneIsSilent) {
