@@ -4,6 +4,7 @@
 #include "base/sanitized.hpp"
 #include "moshpit/trained_model.hpp"
 #include "peer/helper_peer.hpp"
+#include "sim/swarm/wrapped_transport.hpp"
 #include "test/support/network_test_swarm.hpp"
 #include "test/support/order_world.hpp"
 
@@ -202,22 +203,54 @@ TEST(Orders, AHelpersInviteCarriesThePlanButNothingOfTheModel) {
   }
 }
 
+// After the greeting it finds the frames of two seconds at once, as one read of a socket may.
+class BatchingLink final : public sim::WrappedLink {
+ public:
+  BatchingLink(std::unique_ptr<Link> real, Loop& loop)
+      : WrappedLink(std::move(real)), loop_(loop), reads_at_(loop.now() + 2s) {}
+
+  Task<std::optional<Bytes>> receive() override {
+    if (std::exchange(is_greeted_, true)) co_await loop_.sleep_until(reads_at_);
+    auto frame = co_await WrappedLink::receive();
+    co_return frame;
+  }
+
+ private:
+  Loop& loop_;
+  Time reads_at_;
+  bool is_greeted_ = false;
+};
+
+class BatchingMember : public Member {
+ public:
+  BatchingMember(sim::Host& host, Membership membership, Address other)
+      : Member(host, std::move(membership)), dial_(host.loop()) {
+    dial_.spawn(dial(&host.transport(), std::move(other)));
+  }
+
+ private:
+  Task<> dial(Transport* transport, Address other) {
+    const Time deadline = network.loop().now() + 1s;
+    auto link = co_await transport->dial(other, std::nullopt, deadline);
+    if (link) network.adopt(std::make_unique<BatchingLink>(std::move(*link), network.loop()));
+  }
+
+  TaskGroup dial_;
+};
+
 TEST(Orders, NothingThatFollowsAForgedOrderIsHeard) {
   SimulatedOwner owner;
   sim::World world(1);
   sim::Host& first = world.add_host();
   sim::Host& second = world.add_host();
-  auto& alice = first.start<Member>(first, owner.membership_for({"alice"}));
   auto& bob = second.start<Member>(second, owner.membership_for({"bob"}));
-  bob.connect(alice.contact());
+  const auto& alice =
+      first.start<BatchingMember>(first, owner.membership_for({"alice"}), second.address());
   world.run_until(Time{} + 1s);
-  first.freeze();  // so that it finds all three messages at once
   bob.network.tell(first.id(), Protocol::match, to_bytes("before"), Priority::control);
   bob.network.tell(first.id(), Protocol::orders, to_bytes("forged"), Priority::control);
   bob.network.tell(first.id(), Protocol::match, to_bytes("after"), Priority::control);
-  world.run_until(Time{} + 1500ms);
-  first.thaw();
-  world.run_until(Time{} + 2s);
+  world.run_until(Time{} + 3s);
   EXPECT_EQ(alice.heard, std::vector<std::string>{"before"});
 }
 
