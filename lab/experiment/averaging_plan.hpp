@@ -14,10 +14,12 @@ namespace moshpit {
 
 enum class Algorithm { all_reduce, gossip, exponential, push_sum, random_groups, moshpit };
 
+inline namespace lab {  // the library has a type of this name too
 enum class Placement {
   fixed,  // a place for ever; the axis turns each round
   keys,   // a place gives the first key; keys move as in the product
 };
+}  // namespace lab
 
 struct AveragingPlan {
   Algorithm algorithm = Algorithm::moshpit;

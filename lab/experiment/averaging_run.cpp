@@ -41,7 +41,7 @@ AveragingRun::Method AveragingRun::method_of(const AveragingPlan& plan, const Sc
 
 void AveragingRun::play_round() {
   attendance_.draw(absences_);
-  const Round round{rounds_++, attendance_, random_};
+  const TrialRound round{rounds_++, attendance_, random_};
   std::visit([&](auto& method) { method.average(round, values_); }, method_);
 }
 

@@ -34,12 +34,12 @@ double mean_over(std::span<const PeerIndex> group, const Scalars& values) {
 
 }  // namespace
 
-void PlainAllReduce::average(const Round& round, Scalars& values) {
+void PlainAllReduce::average(const TrialRound& round, Scalars& values) {
   if (!round.attendance.everybody()) return;
   values.assign(values.size(), mean_of(values));
 }
 
-void RingGossip::average(const Round& round, Scalars& values) {
+void RingGossip::average(const TrialRound& round, Scalars& values) {
   before_ = values;
   std::array<PeerIndex, 3> storage{};
   for (PeerIndex peer = 0; peer < values.size(); ++peer) {
@@ -49,7 +49,7 @@ void RingGossip::average(const Round& round, Scalars& values) {
   }
 }
 
-void ExponentialGraph::average(const Round& round, Scalars& values) {
+void ExponentialGraph::average(const TrialRound& round, Scalars& values) {
   before_ = values;
   const std::uint32_t hops = hops_of(values.size());
   for (PeerIndex peer = 0; peer < values.size(); ++peer) {
@@ -61,7 +61,7 @@ void ExponentialGraph::average(const Round& round, Scalars& values) {
 
 PushSum::PushSum(const Scalars& values) : sums_(values), weights_(values.size(), 1.0) {}
 
-void PushSum::average(const Round& round, Scalars& values) {
+void PushSum::average(const TrialRound& round, Scalars& values) {
   const std::uint32_t hop = round.number % hops_of(values.size());
   sums_before_ = sums_;
   weights_before_ = weights_;
@@ -83,7 +83,7 @@ RandomGroups::RandomGroups(std::size_t peers, std::size_t group_size)
   MOSHPIT_ASSERT(group_size > 0);
 }
 
-void RandomGroups::average(const Round& round, Scalars& values) {
+void RandomGroups::average(const TrialRound& round, Scalars& values) {
   round.random.shuffle(std::span(order_));
   for_each_piece(order_, group_size_, [&](std::span<PeerIndex> group) {
     moshpit::average(round.attendance.participants(group), values);

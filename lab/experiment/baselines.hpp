@@ -17,13 +17,13 @@ namespace moshpit {
 // All average at once, exactly. One absent peer and the round has no result for anybody.
 class PlainAllReduce {
  public:
-  void average(const Round& round, Scalars& values);
+  void average(const TrialRound& round, Scalars& values);
 };
 
 // A ring: x_i <- (x_(i-1) + x_i + x_(i+1)) / 3, of those that are there.
 class RingGossip {
  public:
-  void average(const Round& round, Scalars& values);
+  void average(const TrialRound& round, Scalars& values);
 
  private:
   Scalars before_;
@@ -36,7 +36,7 @@ class RingGossip {
 // failures the graph would be the one of PushSum.)
 class ExponentialGraph {
  public:
-  void average(const Round& round, Scalars& values);
+  void average(const TrialRound& round, Scalars& values);
 
  private:
   Scalars before_;
@@ -50,7 +50,7 @@ class PushSum {
  public:
   explicit PushSum(const Scalars& values);
 
-  void average(const Round& round, Scalars& values);
+  void average(const TrialRound& round, Scalars& values);
 
  private:
   std::vector<double> sums_;
@@ -65,7 +65,7 @@ class RandomGroups {
  public:
   RandomGroups(std::size_t peers, std::size_t group_size);
 
-  void average(const Round& round, Scalars& values);
+  void average(const TrialRound& round, Scalars& values);
 
  private:
   std::size_t group_size_;

@@ -17,7 +17,7 @@ namespace moshpit {
 using Scalars = std::vector<double>;
 
 // What a method of averaging is told when a round begins.
-struct Round {
+struct TrialRound {
   std::uint32_t number = 0;  // the first is 0
   const DeviceAttendance& attendance;
   Random& random;

@@ -48,7 +48,7 @@ std::uint32_t FixedGrid::line(std::uint64_t place, std::uint64_t axis_stride) co
   return static_cast<std::uint32_t>(above * axis_stride + place % axis_stride);
 }
 
-void FixedGrid::average(const Round& round, Scalars& values) {
+void FixedGrid::average(const TrialRound& round, Scalars& values) {
   std::uint64_t axis_stride = 1;
   for (std::uint32_t i = 0; i < round.number % grid_.dimensions(); ++i) {
     axis_stride *= grid_.side();
@@ -67,7 +67,7 @@ MovingKeys::MovingKeys(const Grid& grid, const std::vector<std::uint64_t>& place
   std::iota(digits_.begin(), digits_.end(), 0u);
 }
 
-void MovingKeys::average(const Round& round, Scalars& values) {
+void MovingKeys::average(const TrialRound& round, Scalars& values) {
   label_peers();
   cells_.sort(labels_);
   cells_.for_each([&](std::span<PeerIndex> cell) {
@@ -87,7 +87,7 @@ void MovingKeys::label_peers() {
   }
 }
 
-void MovingKeys::meet(std::span<PeerIndex> group, const Round& round, Scalars& values) {
+void MovingKeys::meet(std::span<PeerIndex> group, const TrialRound& round, Scalars& values) {
   if (group.size() > 1) {
     move_on(group, round);
     moshpit::average(round.attendance.participants(group), values);
@@ -96,7 +96,7 @@ void MovingKeys::meet(std::span<PeerIndex> group, const Round& round, Scalars& v
   }
 }
 
-void MovingKeys::move_on(std::span<const PeerIndex> group, const Round& round) {
+void MovingKeys::move_on(std::span<const PeerIndex> group, const TrialRound& round) {
   round.random.shuffle(std::span(digits_));
   for (std::size_t i = 0; i < group.size(); ++i) {
     if (round.attendance.present(group[i])) keys_[group[i]] = keys_[group[i]].advanced(digits_[i]);

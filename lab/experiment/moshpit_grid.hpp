@@ -26,7 +26,7 @@ class FixedGrid {
   // Requires: places are different and on the grid.
   FixedGrid(const Grid& grid, std::vector<std::uint64_t> places);
 
-  void average(const Round& round, Scalars& values);
+  void average(const TrialRound& round, Scalars& values);
 
  private:
   // Which line along the axis the place lies on: the place without its coordinate of that axis.
@@ -46,14 +46,14 @@ class MovingKeys {
  public:
   MovingKeys(const Grid& grid, const std::vector<std::uint64_t>& places);
 
-  void average(const Round& round, Scalars& values);
+  void average(const TrialRound& round, Scalars& values);
 
   const std::vector<GridKey>& keys() const { return keys_; }
 
  private:
   void label_peers();
-  void meet(std::span<PeerIndex> group, const Round& round, Scalars& values);
-  void move_on(std::span<const PeerIndex> group, const Round& round);
+  void meet(std::span<PeerIndex> group, const TrialRound& round, Scalars& values);
+  void move_on(std::span<const PeerIndex> group, const TrialRound& round);
 
   std::uint32_t side_;
   std::vector<GridKey> keys_;

@@ -14,6 +14,7 @@
 #include "sim/world.hpp"
 
 namespace moshpit {
+inline namespace network_test {  // test_company.hpp has a Member too
 
 inline Membership test_membership(std::string_view secret = "a secret of 16 b") {
   Membership membership;
@@ -190,4 +191,5 @@ class Stranger {
   TaskGroup tasks_;
 };
 
+}  // namespace network_test
 }  // namespace moshpit

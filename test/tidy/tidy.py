@@ -15,6 +15,7 @@ import sys
 from pathlib import Path, PurePosixPath
 
 import coroutine_rules
+import definition_rules
 import include_rules
 import text_rules
 from source import Source
@@ -27,7 +28,7 @@ TEXTS = ("*.md", "docs/**/*.md", "cmake/*", "**/CMakeLists.txt", "src/**/*.proto
 SCRIPTS = ("script/*", ".ci/*", "test/**/*.py", "test/planted/run", "python/**/*.py",
            "python/**/*.pyi", "examples/*.py", "web/*.js", "web/*.css",
            "web/*.html")
-RULES = include_rules.RULES + coroutine_rules.RULES + text_rules.RULES
+RULES = include_rules.RULES + coroutine_rules.RULES + text_rules.RULES + definition_rules.RULES
 FORMATTER = "clang-format-14"
 
 
@@ -191,7 +192,7 @@ def check_planted():
     others = [Source(f"src/{name}", f"// {about}\n#pragma once\n{more}") for name, about, more in (
         ("base/bytes.hpp", "Bytes.", ""),
         ("loop/loop.hpp", "The loop.", ""),
-        ("net/network.hpp", "Network.", ""),
+        ("net/network.hpp", "Network.", "namespace moshpit {\nclass Network {};\n}\n"),
         ("net/sockets.hpp", "Sockets. Private to net/.", ""),
         ("match/grid_key.hpp", "GridKey. Pure.", ""),
         ("reduce/reducer.hpp", "Reducer. A pure machine.", ""),

@@ -10,12 +10,14 @@
 
 namespace moshpit {
 
+inline namespace lab {  // the library has a type of this name too
 // Of one peer; both since training began.
 struct Absence {
   std::size_t peer = 0;
   Duration from{0};
   Duration until{0};
 };
+}  // namespace lab
 
 // All that begin before the horizon, in the order of their beginnings. All peers are there at the
 // beginning.

@@ -1,0 +1,15 @@
+// planted as src/net/definitions.cpp
+namespace moshpit {
+
+// next line: one_definition
+struct Network {};
+
+inline namespace other {
+struct Network {};
+}  // namespace other
+
+namespace {
+struct Network {};
+}  // namespace
+
+}  // namespace moshpit
