@@ -16,7 +16,14 @@ import torch
 from allocations import Allocations
 from device_packing_test import counted_passes
 from devices import DEVICE, counts_traffic
-from moshpit._state import device_cache, device_messages, device_packer, second_moments
+from moshpit._state import (
+    device_cache,
+    device_messages,
+    device_packer,
+    device_rows,
+    device_slab,
+    second_moments,
+)
 from moshpit._state.bus import Bus
 from optimizer_runs import OptimizerRuns
 from peer_threads import join
@@ -111,7 +118,7 @@ def message_of(*arrays):
                     for one in arrays)
 
 
-def made_up_pass(values, means):
+def made_up_pass(values, means, begin=0):
     """Returns a fragment's description, and the order to apply so many means and to pack.
 
     Each mean has taken work of this peer, and more is under way.
@@ -121,7 +128,7 @@ def made_up_pass(values, means):
     codes = ((numbers % CHUNK_ROWS == 0) << 9 | (numbers % 4 == 0) << 10).astype(np.int16)
     flips, none = np.zeros((rows // CHUNK_ROWS + 1, 16), np.uint8), np.zeros(0)
     work = [flips, np.ones(rows, np.float32), np.zeros((rows, 16), np.uint8), *[none] * 4]
-    order = [device_messages.CACHED, 0, device_messages.PACK, means, means, 0.5, 0, 0, 0, 0, 0]
+    order = [device_messages.CACHED, begin, device_messages.PACK, means, means, 0.5, 0, 0, 0, 0, 0]
     return (message_of(np.full(rows, 128, np.uint8), codes, none),
             message_of(np.array(order, np.float64), flips, *work * (2 * means + 1), none, none))
 
@@ -144,11 +151,10 @@ class Traffic(unittest.TestCase):
 
 
 class Billion(unittest.TestCase):
-    """Rank 0 makes the passes over one fragment, on meta tensors."""
+    """Rank 0 makes passes, on meta tensors."""
 
-    def counted(self, ranks, switch):
-        """Returns the bytes that stay, and those that a pass adds."""
-        shape, message = made_up_pass(BILLION // FRAGMENTS, means=2)
+    def packer_for(self, ranks, switch):
+        """Returns it, and a function that makes a pass over a fragment."""
         device, bus = torch.device("meta"), mock.NonCallableMock(["upload", "read", "send", "wait"])
         bus.upload = bus.read = lambda *_: None  # a mock would keep the tensors
         team = types.SimpleNamespace(index=0, count=ranks, gather=lambda own: [own],
@@ -157,11 +163,21 @@ class Billion(unittest.TestCase):
         cache = device_cache.DeviceCache(device, 4 * BILLION // ranks, switch)
         packer = device_packer.DevicePacker(device, BILLION, team, bus, cache)
         cache.look(1, False, int)
-        packer.describe(0, shape)
-        with Allocations(device) as card:
-            for _ in range(2):
-                self.assertTrue(packer.make_pass(message, weights, b""))
-        return FRAGMENTS * card.used, card.peak - card.used
+        messages = []
+        for begin in (0, BILLION // FRAGMENTS):
+            shape, message = made_up_pass(BILLION // FRAGMENTS, 2, begin)
+            packer.describe(begin, shape)
+            messages.append(message)
+        return packer, lambda one: self.assertTrue(packer.make_pass(messages[one], weights, b""))
+
+    def counted(self, ranks, switch):
+        """Returns the bytes that stay after all fragments, and those that a pass adds."""
+        (_, make_pass), used = self.packer_for(ranks, switch), []
+        with Allocations("meta") as card:
+            for fragment in (0, 1, 1):
+                make_pass(fragment)
+                used.append(card.used)
+        return used[0] + (FRAGMENTS - 1) * (used[2] - used[0]), card.peak - card.used
 
     def test_without_the_cache_nothing_stays_and_a_pass_takes_half_a_gigabyte(self):
         kept, passing = self.counted(1, "off")
@@ -173,6 +189,27 @@ class Billion(unittest.TestCase):
             kept, passing = self.counted(ranks, "on")
             self.assertGreater(ranks * kept, 3.9 * BILLION)
             self.assertLess(ranks * (kept + passing), 4.5 * BILLION)
+
+    def test_the_cache_is_as_large_as_announced(self):
+        for ranks in (1, 8):
+            kept, _ = self.counted(ranks, "on")
+            self.assertAlmostEqual(kept / device_packer.cache_bytes(BILLION, ranks), 1, delta=0.04)
+
+    def test_with_it_later_passes_make_no_tables_and_no_working_matrices(self):
+        _, make_pass = self.packer_for(8, "on")
+        make_pass(0)
+        with (Allocations("meta") as later,
+              mock.patch.object(device_slab.Slab, "__init__", side_effect=AssertionError),
+              mock.patch.object(device_rows.Constants, "__init__", side_effect=AssertionError)):
+            make_pass(0)
+        self.assertLess(later.peak, device_packer.working_bytes(BILLION, 8) * 0.7)
+
+    def test_the_workspace_goes_with_the_last_anchor(self):
+        packer, make_pass = self.packer_for(8, "on")
+        with Allocations("meta") as card:
+            make_pass(0)
+            packer.drop_anchors(range(BILLION))
+        self.assertEqual(card.used, 0)
 
     def test_a_matrix_of_second_moments_moves_in_few_launches(self):
         state = {"exp_avg": torch.empty(2048, 2048, device="meta"), "step": 9}

@@ -17,7 +17,7 @@ _FREE_TO_KEEP = 0.5  # likewise; the peak then includes it
 
 class DeviceCache:
     def __init__(self, device: torch.device, size: int, switch: str) -> None:
-        """`size`: the bytes of this rank's anchors. `switch`: "on", "off" or "auto"."""
+        """`size`: see cache_bytes(). `switch`: "on", "off" or "auto"."""
         self._device, self._size, self._switch = device, size, switch
         self._peak = 0  # a script may reset PyTorch's own
         self._copies = 0  # of that size, for which there is room

@@ -4,8 +4,11 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 import numpy as np
+import torch
 from numpy.typing import NDArray
+from torch import Tensor
 
+from moshpit._state.bus import Bus
 from moshpit._state.device_drift import DriftOrder
 from moshpit._state.device_slab import BLOCK, LANES, ROW_BYTES, SlabShape
 
@@ -15,6 +18,7 @@ SUMS = 1 + 2 * LANES**2  # of an answer: the squares, and two sketches
 WORD = 8  # bytes, to which each array is padded
 
 Array = NDArray[Any]
+_NOTHING = torch.empty(0, device="cpu")
 
 
 def arrays_in(message: bytes) -> list[Array]:
@@ -24,6 +28,28 @@ def arrays_in(message: bytes) -> list[Array]:
         arrays.append(data[begin:begin + size])
         begin += size + -size % WORD + WORD
     return arrays
+
+
+def uploaded(arrays: list[Array], device: torch.device, bus: Bus) -> list[Tensor]:
+    """In one copy, and with one view for each. Empty arrays stay on the host."""
+    ends = np.cumsum([one.nbytes + -one.nbytes % WORD for one in arrays]).tolist()
+    on_host = np.empty(ends[-1], np.uint8)
+    on_device = torch.empty(len(on_host), dtype=torch.uint8, device=device)
+    typed = {name: on_device.view(getattr(torch, name))
+             for name in {one.dtype.name for one in arrays if one.size}}
+    tensors = []
+    for array, begin in zip(arrays, [0, *ends]):
+        if not array.size:
+            tensors.append(_NOTHING)
+            continue
+        place = on_host[begin:begin + array.nbytes].view(array.dtype).reshape(array.shape)
+        np.copyto(place, array)
+        strides = [one // array.itemsize for one in place.strides]
+        tensors.append(typed[array.dtype.name].as_strided(array.shape, strides,
+                                                          begin // array.itemsize))
+    if typed:
+        bus.upload(torch.from_numpy(on_host), on_device)
+    return tensors
 
 
 class Magnified:

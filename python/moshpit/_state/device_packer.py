@@ -18,14 +18,16 @@ from moshpit._state.bus import FLAT_SIZE, Bus
 from moshpit._state.device_cache import DeviceCache
 from moshpit._state.device_messages import SUMS, TRIAL, PassMessage, arrays_in, joined
 from moshpit._state.device_pass import DevicePass, Fragment, Machine, Team, working_values
-from moshpit._state.device_slab import BLOCK, cut_into_slabs
+from moshpit._state.device_slab import BLOCK, MATRICES, cut_into_slabs
 from moshpit._state.device_weights import TrialWeights, Weights, can_divide
+from moshpit._state.device_workspace import Workspace
 
 LEAST_PARAMETERS = 2**19  # below that, copying the weights takes less than launching the kernels
 # In values. Each slab costs about 100 launches, and 24 bytes of working memory a value.
 _LARGEST_SLAB = 2**24
 _USUAL_ROUND = 12_500_000  # the slabs that the ranks compute at the same time
 _MOST_ROUNDS = 80  # in all fragments of a large model
+_LEAST_FRAGMENTS = 4
 _ERROR_OF_SUMS = 2e-5  # as in src/auto/device_trial.cpp
 
 
@@ -50,10 +52,16 @@ def working_bytes(parameters: int, ranks: int) -> int:
     return 4 * working_values(min(parameters // ranks, slab_size(parameters, ranks)))
 
 
+def cache_bytes(parameters: int, ranks: int) -> int:
+    """A rank's anchors and its workspace. A small model has one slab in each fragment."""
+    own = parameters // ranks
+    return 4 * (own + MATRICES * min(own // _LEAST_FRAGMENTS, slab_size(parameters, ranks)))
+
+
 class DevicePacker:
     def __init__(self, device: torch.device, parameters: int, team: Team, bus: Bus,
                  cache: DeviceCache) -> None:
-        self._machine = Machine(device, team, bus, cache)
+        self._machine = Machine(device, team, bus, cache, Workspace(device, bus))
         self._slab_rows = slab_size(parameters, team.count) // BLOCK
         self._fragments: dict[int, Fragment] = {}  # by their first values
         self._trial: Optional[tuple[Fragment, Weights]] = None
@@ -75,9 +83,10 @@ class DevicePacker:
         for begin, fragment in self._fragments.items():
             if begin < values.stop and values.start < fragment.slabs[-1].values.stop:
                 fragment.anchors = None
+        self._trim()
 
     def prepare(self, is_trusted: bool, tensors: Collection[Tensor], steps: int) -> bool:
-        device, team, _, cache = self._machine
+        device, team, _, cache, _ = self._machine
         self._trial = None
         if team.count != self._ranks:
             self._give_up("the other ranks have left")
@@ -90,11 +99,9 @@ class DevicePacker:
             logger.info("Averages are packed on the CPU, which is slower, because %s.",
                         self._obstacle)
             return False
-        fragments = self._fragments.values()
-        cache.look(steps, any(one.drifts is not None for one in fragments),
+        cache.look(steps, any(one.drifts is not None for one in self._fragments.values()),
                    lambda copies: int(min(team.gather(copies))))
-        for one in fragments:
-            one.trim(cache)
+        self._trim()
         return True
 
     def describe(self, begin: int, message: bytes) -> None:
@@ -113,16 +120,19 @@ class DevicePacker:
     def make_pass(self, message: bytes, weights: Weights,
                   anchor: Union[memoryview, bytes]) -> bytes:
         order, team = PassMessage(message), self._machine.team
-        if order.target == TRIAL:
-            return self._make_trial(order, bytearray(team.gather(bytes(anchor))[0]))
-        if (work := self._pass_with_memory(order)) is None:
-            return b""
-        answers = team.collect(work.run(weights, _floats_in(anchor)))
-        return joined(answers) if team.index == 0 else b""
+        try:
+            if order.target == TRIAL:
+                return self._make_trial(order, bytearray(team.gather(bytes(anchor))[0]))
+            if (work := self._pass_with_memory(order)) is None:
+                return b""
+            answers = team.collect(work.run(weights, _floats_in(anchor)))
+            return joined(answers) if team.index == 0 else b""
+        finally:
+            self._trim()
 
     def _pass_with_memory(self, order: PassMessage) -> Optional[DevicePass]:
         """If a rank lacks it, the cache gives way first."""
-        _, team, _, cache = self._machine
+        team, cache = self._machine.team, self._machine.cache
         work = None
         if cache.keeps_anchors and not self._obstacle:
             with contextlib.suppress(RuntimeError):
@@ -131,8 +141,7 @@ class DevicePacker:
                 return work
             work = None
             cache.turn_off()
-            for one in self._fragments.values():
-                one.trim(cache)
+            self._trim()
         if not self._obstacle:
             with self._attempt():
                 work = DevicePass(order, self._fragments[order.begin], self._machine)
@@ -156,6 +165,13 @@ class DevicePacker:
         limit = _ERROR_OF_SUMS * np.linalg.norm(first)
         return answer if all(np.linalg.norm(one - first) <= limit for one in others) else b""
 
+    def _trim(self) -> None:
+        """Frees what the cache has no room for, and the workspace with the last anchor."""
+        for one in self._fragments.values():
+            one.trim(self._machine.cache)
+        if all(one.anchors is None for one in self._fragments.values()):
+            self._machine.workspace.release()
+
     @contextlib.contextmanager
     def _attempt(self) -> Iterator[None]:
         """A lack of memory and a missing operation are both RuntimeErrors."""
@@ -172,6 +188,7 @@ class DevicePacker:
     def _give_up(self, reason: str) -> None:
         self._obstacle = self._obstacle or reason
         self._fragments.clear()
+        self._trim()
 
 
 def _floats_in(memory: Union[memoryview, bytes, bytearray]) -> Tensor:

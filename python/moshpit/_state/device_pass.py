@@ -22,12 +22,12 @@ from moshpit._state.device_messages import (
     PackedSlab,
     PassMessage,
 )
-from moshpit._state.device_rows import Constants
 from moshpit._state.device_slab import BLOCK, MATRICES, ROW_BYTES, SlabShape, flat_in
 from moshpit._state.device_weights import Weights
+from moshpit._state.device_workspace import Workspace
 from moshpit._state.slab_pass import SlabPass
 
-_PASSING_MATRICES = 3  # an anchor, the means' sum, and a sum of works or of the ranks
+_PASSING_MATRICES = 2  # an anchor, and a sum of works or of the ranks
 _DRIFT_MATRICES = 2
 _PASSING_PIECES = 2  # what storing a piece of a tensor allocates
 
@@ -48,6 +48,7 @@ class Machine(NamedTuple):
     team: Team
     bus: Bus
     cache: DeviceCache
+    workspace: Workspace
 
 
 class Fragment:
@@ -66,9 +67,13 @@ class Fragment:
             self.drifts = {number: one.cpu() for number, one in self.drifts.items()}
 
 
-def working_values(slab: int, has_drift: bool = False) -> int:
-    """The most float32 values that a pass allocates, for slabs of this many."""
-    matrices = MATRICES + _PASSING_MATRICES + _DRIFT_MATRICES * has_drift
+def working_values(slab: int) -> int:
+    """The most float32 values that a pass without a drift allocates, for slabs of this many."""
+    return MATRICES * slab + _passing_values(slab, False)
+
+
+def _passing_values(slab: int, has_drift: bool) -> int:
+    matrices = _PASSING_MATRICES + _DRIFT_MATRICES * has_drift
     return matrices * slab + _PASSING_PIECES * min(slab, FLAT_SIZE)
 
 
@@ -90,12 +95,13 @@ class DevicePass:
         if self._has_drift and machine.cache.keeps_drift:
             self._drifts = {number: self._drift_of(number, one) for number, one in own}
         rows = max(len(one.codes) for one in fragment.slabs)
-        self._room = torch.empty(MATRICES, rows, BLOCK, dtype=torch.float32, device=device)
-        self._constants = Constants(device)
+        self._room = machine.workspace.reserve(rows)
+        for number, one in own if self._anchors is not None else ():
+            machine.workspace.keep((fragment, number), one)
         self._sums = self._room.new_zeros(SUMS)
         self._packed: list[PackedSlab] = []
         # PyTorch's allocator keeps this memory for the tensors to come.
-        self._room.new_empty(working_values(rows * BLOCK, self._has_drift) - self._room.numel())
+        self._room.new_empty(_passing_values(rows * BLOCK, self._has_drift))
 
     def run(self, weights: Weights, anchor: Tensor) -> Answer:
         """All ranks call it. Only rank 0 needs the fragment's anchor, in main memory."""
@@ -116,8 +122,9 @@ class DevicePass:
         team, work, anchor, drift = self._machine.team, None, None, None
         number = first + team.index
         if team.index < len(shapes):
-            work = SlabPass(self._order, shapes[team.index], self._room, self._constants,
-                            self._machine.bus)
+            kernels = self._machine.workspace.kernels_for((self._fragment, number),
+                                                          shapes[team.index])
+            work = SlabPass(self._order, kernels, self._machine.bus)
             if self._anchors is not None:
                 anchor = self._anchors[number]
             elif self._uploads:

@@ -26,8 +26,6 @@ class PackedRows(NamedTuple):
 
 
 class Constants:
-    """They are computed where they are needed, so no device keeps them between two passes."""
-
     def __init__(self, device: torch.device) -> None:
         numbers = torch.arange(256, dtype=torch.int32, device=device)
         one = numbers[1]
@@ -44,7 +42,7 @@ class RowKernels:
     """Each may overwrite both scratch matrices. Their arguments may lie in the second one."""
 
     def __init__(self, constants: Constants, slab: Slab) -> None:
-        self._constants, self._slab = constants, slab
+        self._constants, self.slab = constants, slab
         self._first, self._second = first, second = slab.scratch
         self._stages = [_stage(first, second), _stage(second, first)] * 3 + [_stage(first, second)]
         self._octets, self._lanes = first.view(-1, 8), first.view(-1, BLOCK // LANES, LANES)
@@ -84,13 +82,13 @@ class RowKernels:
 
     def add_to_sketch(self, values: Tensor, sums_by_turn: Tensor) -> None:
         """As ChangeSketcher does."""
-        torch.mul(values.view(self._lanes.shape), self._slab.sketch_signs, out=self._lanes)
+        torch.mul(values.view(self._lanes.shape), self.slab.sketch_signs, out=self._lanes)
         torch.sum(self._lanes, 1, out=self._sums_by_lane)
-        sums_by_turn.index_add_(0, self._slab.turns, self._sums_by_lane)
+        sums_by_turn.index_add_(0, self.slab.turns, self._sums_by_lane)
 
     def _of_each_row(self, flips: Tensor) -> Tensor:
         signs = self._constants.signs_of_byte.index_select(0, flips.view(-1).int()).view(-1, BLOCK)
-        return torch.index_select(signs, 0, self._slab.chunk_of_row, out=self._first)
+        return torch.index_select(signs, 0, self.slab.chunk_of_row, out=self._first)
 
 
 def scale_at(matrix: Tensor, places: Tensor, factors: Tensor) -> None:

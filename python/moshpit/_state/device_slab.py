@@ -10,7 +10,7 @@ from torch import Tensor
 BLOCK = 128
 ROW_BYTES = BLOCK // 8
 LANES = 32  # of a sketch
-MATRICES = 3  # of a slab's shape that every pass works in
+MATRICES = 4  # of a slab's shape that every pass works in
 _SIGNS = BLOCK // LANES  # bits of a row's code, which its turn follows
 _BEGINS_CHUNK, _BEGINS_BUNDLE = 9, 10  # the next bits
 
@@ -51,11 +51,11 @@ def flat_in(room: Tensor, shape: SlabShape) -> Tensor:
 
 
 class Slab:
-    """It lasts for one pass. All slabs of a rank share `room`, in which their matrices lie."""
+    """All slabs of a rank share `room`, in which their matrices lie."""
 
     def __init__(self, shape: SlabShape, codes: Tensor, room: Tensor) -> None:
         self.shape = shape
-        self.own, *self.scratch = room[:, :len(codes)].unbind()
+        self.own, *self.scratch, self.moved = room[:, :len(codes)].unbind()
         self._flat = flat_in(room, shape)
         zeros = room.new_zeros(BLOCK)
         self._runs_and_gaps = [one for run, gap in zip(self._flat.split_with_sizes(shape.runs),
@@ -66,8 +66,8 @@ class Slab:
         self.turns = bits[:, _SIGNS] & numbers[LANES - 1]
         bits &= numbers[1]
         self.sketch_signs = 1 - 2 * bits[:, :_SIGNS, None].to(torch.int8)
-        self.chunk_of_row = bits[:, _BEGINS_CHUNK].cumsum(0).sub_(1)
-        self.bundle_of_row = bits[:, _BEGINS_BUNDLE].cumsum(0).sub_(1)
+        self.chunk_of_row = bits[:, _BEGINS_CHUNK].cumsum(0, dtype=torch.int32).sub_(1)
+        self.bundle_of_row = bits[:, _BEGINS_BUNDLE].cumsum(0, dtype=torch.int32).sub_(1)
 
     def from_flat(self, matrix: Tensor) -> Tensor:
         torch.cat(self._runs_and_gaps, out=matrix.view(-1))

@@ -2,36 +2,33 @@
 
 from typing import Optional, Union
 
-import numpy as np
 import torch
 from torch import Tensor
 
 from moshpit._state.bus import Bus
 from moshpit._state.device_drift import DeviceDrift
-from moshpit._state.device_messages import APPLY, PACK, WORD, Array, Packed, PassMessage
-from moshpit._state.device_rows import Constants, PackedRows, RowKernels, scale_at
-from moshpit._state.device_slab import LANES, Slab, SlabShape
+from moshpit._state.device_messages import APPLY, PACK, Packed, PassMessage, uploaded
+from moshpit._state.device_rows import PackedRows, RowKernels, scale_at
+from moshpit._state.device_slab import LANES
 
 
 class SlabPass:
-    def __init__(self, order: PassMessage, shape: SlabShape, room: Tensor, constants: Constants,
-                 bus: Bus) -> None:
-        self._order = order
+    def __init__(self, order: PassMessage, kernels: RowKernels, bus: Bus) -> None:
+        self._order, self._kernels, self.slab = order, kernels, kernels.slab
+        shape = self.slab.shape
         works = (order.means, order.taken, order.under_way)
         arrays = [one for kind in works for packed in kind for one in packed.of(shape)]
-        codes, self._flips, self._places, self._factors, *rest = _uploaded(
-            [shape.codes, order.flips[shape.chunks], *order.magnified.of(shape), *arrays],
-            room.device, bus)
+        self._flips, self._places, self._factors, *rest = uploaded(
+            [order.flips[shape.chunks], *order.magnified.of(shape), *arrays], self.slab.own.device,
+            bus)
         given = (PackedRows(*rest[i:i + Packed.ARRAYS]) for i in range(0, len(rest), Packed.ARRAYS))
         self._means, self._taken, self._under_way = ([next(given) for _ in one] for one in works)
-        self.slab = Slab(shape, codes, room)
-        self._kernels = RowKernels(constants, self.slab)
 
     def apply(self, anchor: Optional[Tensor], is_behind: bool, drift: Optional[DeviceDrift],
               sums: Tensor) -> None:
         """Changes the weights in `slab.own`. `is_behind`: the anchor still lacks the means."""
         if self._means:
-            moved = torch.zeros_like(self.slab.own)
+            moved = self.slab.moved.zero_()
             for mean in map(self._kernels.unpacked, self._means):
                 moved.add_(mean)
                 if is_behind and anchor is not None:
@@ -92,19 +89,3 @@ class SlabPass:
         squares = slab.sum_by_bundle(torch.mul(pulled, pulled, out=spare))
         ratio = along.mul_(self._order.mean_pull).div_(squares)
         return ratio.nan_to_num_(1.0).clamp_(0, 1).index_select(0, slab.bundle_of_row)
-
-
-def _uploaded(arrays: list[Array], device: torch.device, bus: Bus) -> list[Tensor]:
-    """In one copy."""
-    lengths = [one.nbytes + -one.nbytes % WORD for one in arrays]
-    on_host = torch.empty(sum(lengths), dtype=torch.uint8, device="cpu")
-    on_device = torch.empty_like(on_host, device=device)
-    tensors, begin = [], 0
-    for array, length in zip(arrays, lengths):
-        place = on_host.numpy()[begin:begin + array.nbytes].view(array.dtype)
-        np.copyto(place, array.reshape(-1))
-        part = on_device[begin:begin + length].view(getattr(torch, array.dtype.name))
-        tensors.append(part[:array.size].view(array.shape))
-        begin += length
-    bus.upload(on_host, on_device)
-    return tensors

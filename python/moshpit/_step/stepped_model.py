@@ -179,7 +179,8 @@ class SteppedModel(TorchModel):
         size = self.parameters.size
         self._packs_on_device = self._is_on_device and size >= device_packer.LEAST_PARAMETERS
         device = next(iter(self._parameters().values())).device
-        cache = DeviceCache(device, 4 * size // self._ranks.count, self._gpu_cache)
+        cache = DeviceCache(device, device_packer.cache_bytes(size, self._ranks.count),
+                            self._gpu_cache)
         self._packer = device_packer.DevicePacker(device, size, self._ranks, self._bus, cache)
         if self._packs_on_device and plan.mode == "auto":
             self._packer.connect()
