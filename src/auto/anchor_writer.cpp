@@ -7,6 +7,7 @@
 #endif
 
 #include "codec/chunk_packer.hpp"
+#include "codec/look_ahead.hpp"
 
 namespace moshpit {
 namespace {
@@ -22,6 +23,13 @@ void copy_past_the_cache(std::span<const float> values, float* out) {
   }
 #endif
   std::ranges::copy(values.subspan(done), out + done);
+}
+
+// The unpacking has fetched the first half of the next block. Memory would idle during the sketch.
+void fetch_rest_of_next_block(const float* block) {
+  constexpr std::size_t line = 64;
+  constexpr std::size_t bytes = Sketcher::block_size * sizeof(float);
+  for (std::size_t i = bytes + 2 * bytes_ahead; i < 2 * bytes; i += line) look_ahead(block, i);
 }
 
 void show_copies_to_other_threads() {
@@ -48,6 +56,7 @@ void AnchorWriter::add(const ChunkShape& shape, const PackedChunk& mean) {
 void AnchorWriter::write_block(std::size_t first) {
   const auto block = std::span(pending_).first(std::min(count_, Sketcher::block_size));
   copy_past_the_cache(block, &out_[first]);
+  fetch_rest_of_next_block(&anchor_[first]);
   sums_[first / Sketcher::block_size] = sketcher_.sums_of(block);
   count_ -= block.size();
   std::copy_n(&pending_[block.size()], count_, pending_.begin());

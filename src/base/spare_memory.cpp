@@ -1,8 +1,8 @@
 #include "base/spare_memory.hpp"
 
-#include <map>
+#include <algorithm>
+#include <deque>
 #include <utility>
-#include <vector>
 
 namespace moshpit {
 namespace {
@@ -22,7 +22,7 @@ struct Spare {
   Spare& operator=(const Spare&) = delete;
   ~Spare() { gone = true; }
 
-  std::map<std::size_t, std::vector<Bytes>> frames;  // by capacity
+  std::deque<Bytes> frames;  // the latest first
   std::size_t bytes = 0;
 };
 
@@ -43,10 +43,10 @@ Bytes take_memory(std::size_t bytes) {
   if (gone || bytes < smallest) return fresh_memory(bytes);
   const std::size_t capacity = (bytes + granularity - 1) / granularity * granularity;
   auto& [frames, all] = spare();
-  const auto fitting = frames.find(capacity);
-  if (fitting == frames.end() || fitting->second.empty()) return fresh_memory(capacity);
-  Bytes memory = std::move(fitting->second.back());
-  fitting->second.pop_back();
+  const auto fitting = std::ranges::find(frames, capacity, &Bytes::capacity);
+  if (fitting == frames.end()) return fresh_memory(capacity);
+  Bytes memory = std::move(*fitting);
+  frames.erase(fitting);
   all -= capacity;
   return memory;
 }
@@ -55,9 +55,11 @@ void give_memory(Bytes frame) {
   const std::size_t capacity = frame.capacity();
   if (gone || capacity < smallest || capacity % granularity != 0) return;
   auto& [frames, all] = spare();
-  if (all + capacity > most_bytes) return;
+  if (capacity > most_bytes) return;
   all += capacity;
-  frames[capacity].push_back(std::move(frame));
+  frames.push_front(std::move(frame));
+  // Otherwise the frames of one download would keep out all others for the rest of a run.
+  for (; all > most_bytes; frames.pop_back()) all -= frames.back().capacity();
 }
 
 }  // namespace moshpit

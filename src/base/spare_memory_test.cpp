@@ -43,6 +43,14 @@ TEST(SpareMemory, NoMoreIsKeptThanSomeMegabytes) {
   EXPECT_EQ(kept, (16u << 20) / large);
 }
 
+TEST(SpareMemory, FramesOfASizeThatIsNoLongerUsedGiveWay) {
+  std::vector<Bytes> download(200);
+  for (Bytes& frame : download) frame = frame_of(2 * large);
+  for (Bytes& frame : download) give_memory(std::move(frame));
+  give_memory(frame_of(large));
+  EXPECT_FALSE(take_memory(large).empty());
+}
+
 TEST(SpareMemory, AnotherThreadHasItsOwn) {
   give_memory(frame_of(large));
   std::thread([] { EXPECT_TRUE(take_memory(large).empty()); }).join();
