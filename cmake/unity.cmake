@@ -1,6 +1,7 @@
 # Unity builds. Most compile time goes into templates that every file instantiates again (the standard library, fmt, Asio, protobuf,
 # CLI11, nlohmann-json, GoogleTest), so the sources of one folder are compiled as one translation unit.
 option(MOSHPIT_UNITY "Compile the sources of each folder together; turn it off for faster rebuilds of single files" ON)
+set(MOSHPIT_COMPILED_ALONE "" CACHE STRING "Sources that stay out of the units, so that they rebuild quickly: src/a/b.cpp;...")
 
 # Files in one unit share their anonymous namespace. Each line of unity_groups.txt moves some files of a folder into a unit of their
 # own, because a name in them also exists in another file of that folder, or because a test program replaces them.
@@ -21,6 +22,9 @@ function(moshpit_unity target)
   foreach(source ${sources})
     cmake_path(ABSOLUTE_PATH source)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE path)
+    if(path IN_LIST MOSHPIT_COMPILED_ALONE)
+      set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    endif()
     cmake_path(GET path PARENT_PATH group)
     cmake_path(GET path STEM name)
     set(lines ${MOSHPIT_UNITY_GROUPS})
