@@ -17,7 +17,7 @@ from typing import Union
 import torch
 
 from moshpit._gpu_trial import SIDE, Setup, Trial, run_peer
-from moshpit._state.device_packer import cache_bytes, working_bytes
+from moshpit._state.device_packer import working_bytes, workspace_bytes
 
 _MOST_MATRICES = 12  # the cost of a larger model is scaled from these
 _LARGEST_ERROR = 0.5  # it is 1 at the start, and rounding to one bit leaves about 0.2
@@ -60,12 +60,21 @@ def _run_peers(setups: list[Setup], matrices: int, rank: int) -> Union[list[list
         return found
 
 
-def _report(name: str, pair: Sequence[Trial], parameters: int, cache_scale: float) -> bool:
+def kept_for(parameters: int, measured: float, tried: int, ranks: int) -> float:
+    """Scales the bytes that were kept for `tried` parameters. A cache's workspace has a limit."""
+    copies = measured - workspace_bytes(tried, ranks)
+    if copies <= 0:  # there was no cache
+        return measured * parameters / tried
+    return copies * parameters / tried + workspace_bytes(parameters, ranks)
+
+
+def _report(name: str, pair: Sequence[Trial], parameters: int, tried: int, ranks: int) -> bool:
     is_identical = len({digest for trial in pair for digest in trial.digests}) == 1
     error = pair[0].error
     stepping = max(trial.stepping_seconds for trial in pair) * parameters
     cpu = max(trial.cpu_seconds for trial in pair) * parameters
-    kept = min(trial.kept_bytes for trial in pair) * cache_scale  # ranks keep less than one peer
+    least = min(trial.kept_bytes for trial in pair)  # the ranks keep less than one peer
+    kept = kept_for(parameters, least * tried, tried, ranks)
     print(f"{name:<20}{'identical' if is_identical else 'DIFFERENT':<12}{error:<8.3f}"
           f"{f'{stepping:.3g} s':<12}{f'{cpu:.3g} s':<12}"
           f"{'-' if math.isnan(kept) else f'{kept / 1e9:.2f} GB'}")
@@ -109,9 +118,7 @@ def main(arguments: Sequence[str]) -> int:
     if rank > 0:
         return 0
     print(f"{'setup':<20}{'models':<12}{'error':<8}{'in step()':<12}{'CPU time':<12}kept on a GPU")
-    tried = matrices * SIDE**2
-    cache_scale = tried * cache_bytes(parameters, ranks) / cache_bytes(tried, ranks)
-    passed = [_report(one.name, pair, parameters, cache_scale)
+    passed = [_report(one.name, pair, parameters, matrices * SIDE**2, ranks)
               for one, pair in zip(setups, zip(*found))]
     print(f"Memory beyond training alone: about {_HOST_BYTES * parameters / 1e9:.3g} GB of RAM, "
           f"and up to {_PEAK_HOST_BYTES * parameters / 1e9:.3g} GB while peers join or leave.")

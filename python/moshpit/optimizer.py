@@ -91,8 +91,8 @@ class Optimizer(Optimizers):
         checkpoint_every: Seconds between two checkpoints. By default 60, or more for a large model.
         page: A port or "HOST:PORT" for the live page, /metrics and /healthz: Peer.serve_page().
         timeout: Seconds without progress after which the download of the model is given up.
-        gpu_cache: Whether the GPU keeps a copy of the shared weights, 4 bytes a parameter, so that
-            averages are faster: "on", "off", or by default "auto": only with ample free memory.
+        gpu_cache: Whether the GPU keeps a copy of the shared weights and its working memory, for
+            faster averages: "on", "off", or by default "auto": only with ample free memory.
         average_moments, also_average: As for TorchModel.
         **options: Any field of RunPlan (mode, min_peers, period, codec, target_batch, ...) and any
             option of Peer.start_run() (name, listen, advertise, bandwidth, ...). The mode is

@@ -193,7 +193,7 @@ class Billion(unittest.TestCase):
     def test_the_cache_is_as_large_as_announced(self):
         for ranks in (1, 8):
             kept, _ = self.counted(ranks, "on")
-            self.assertAlmostEqual(kept / device_packer.cache_bytes(BILLION, ranks), 1, delta=0.04)
+            self.assertAlmostEqual(kept / device_packer.cache_bytes(BILLION, ranks), 1, delta=0.01)
 
     def test_with_it_later_passes_make_no_tables_and_no_working_matrices(self):
         _, make_pass = self.packer_for(8, "on")
@@ -203,6 +203,12 @@ class Billion(unittest.TestCase):
               mock.patch.object(device_rows.Constants, "__init__", side_effect=AssertionError)):
             make_pass(0)
         self.assertLess(later.peak, device_packer.working_bytes(BILLION, 8) * 0.7)
+
+    def test_what_a_pass_in_inference_mode_has_cached_serves_outside_it(self):
+        _, make_pass = self.packer_for(8, "on")
+        with torch.inference_mode():
+            make_pass(0)
+        make_pass(0)
 
     def test_the_workspace_goes_with_the_last_anchor(self):
         packer, make_pass = self.packer_for(8, "on")

@@ -48,6 +48,12 @@ class GpuCheck(unittest.TestCase):
         self.assertEqual(status, 1, output)
         self.assertIn("FAILED", output)
 
+    def test_only_the_cached_copies_grow_with_the_model(self):
+        tried, large = 12_000_000, 7 * 10**9
+        for copies, expected in ((0, 0), (4 + 4, 28.27e9), (8 + 4, 56.27e9)):
+            self.assertAlmostEqual(_gpu_check.kept_for(large, copies * tried, tried, 1), expected,
+                                   delta=0.01e9)
+
     def test_a_missing_device_is_named(self):
         command = [sys.executable, "-m", "moshpit", "check-gpu", "--device", "cuda:99"]
         result = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -34,8 +34,9 @@ class DeviceCache:
         """Call it before each pass, on all ranks."""
         copies = least_of_ranks(min(self._copies_that_fit(steps), 1 + has_drift))
         if self._switch == "auto" and copies and not self._copies:
-            logger.info("The GPU has room for a copy of the shared weights (%.2g GB). If a later "
-                        'batch needs that memory, pass gpu_cache="off".', self._size / 1e9)
+            logger.info("The GPU has room for a copy of the shared weights (%.2g GB with its "
+                        'working memory). If a later batch needs that, pass gpu_cache="off".',
+                        self._size / 1e9)
         self._copies = copies
 
     def turn_off(self) -> None:

@@ -18,7 +18,7 @@ from moshpit._state.bus import FLAT_SIZE, Bus
 from moshpit._state.device_cache import DeviceCache
 from moshpit._state.device_messages import SUMS, TRIAL, PassMessage, arrays_in, joined
 from moshpit._state.device_pass import DevicePass, Fragment, Machine, Team, working_values
-from moshpit._state.device_slab import BLOCK, MATRICES, cut_into_slabs
+from moshpit._state.device_slab import BLOCK, MATRICES, TABLE_BYTES, cut_into_slabs
 from moshpit._state.device_weights import TrialWeights, Weights, can_divide
 from moshpit._state.device_workspace import Workspace
 
@@ -52,10 +52,15 @@ def working_bytes(parameters: int, ranks: int) -> int:
     return 4 * working_values(min(parameters // ranks, slab_size(parameters, ranks)))
 
 
+def workspace_bytes(parameters: int, ranks: int) -> int:
+    """Of its matrices. A small model has one slab in each fragment."""
+    return 4 * MATRICES * min(parameters // ranks // _LEAST_FRAGMENTS, slab_size(parameters, ranks))
+
+
 def cache_bytes(parameters: int, ranks: int) -> int:
-    """A rank's anchors and its workspace. A small model has one slab in each fragment."""
-    own = parameters // ranks
-    return 4 * (own + MATRICES * min(own // _LEAST_FRAGMENTS, slab_size(parameters, ranks)))
+    """A rank's anchors, their rows' tables and its workspace."""
+    rows = parameters // ranks // BLOCK
+    return rows * (4 * BLOCK + TABLE_BYTES) + workspace_bytes(parameters, ranks)
 
 
 class DevicePacker:

@@ -78,6 +78,7 @@ def _passing_values(slab: int, has_drift: bool) -> int:
 
 
 class DevicePass:
+    @torch.inference_mode(False)  # or what is cached could be written only in that mode
     def __init__(self, order: PassMessage, fragment: Fragment, machine: Machine) -> None:
         """Takes the memory that the kernels need, so a lack of it changes no weight."""
         self._order, self._fragment, self._machine = order, fragment, machine

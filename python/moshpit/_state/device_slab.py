@@ -11,6 +11,7 @@ BLOCK = 128
 ROW_BYTES = BLOCK // 8
 LANES = 32  # of a sketch
 MATRICES = 4  # of a slab's shape that every pass works in
+TABLE_BYTES = 16  # that a Slab keeps for each row
 _SIGNS = BLOCK // LANES  # bits of a row's code, which its turn follows
 _BEGINS_CHUNK, _BEGINS_BUNDLE = 9, 10  # the next bits
 
