@@ -10,7 +10,8 @@ from source import Source, matching
 
 NAMESPACE = re.compile(r"^(?:inline )?namespace ?([\w:]*) \{", re.MULTILINE)
 # clang-format leaves only what belongs to a namespace in the first column.
-TYPE = re.compile(r"^(?:class|struct|enum(?: class)?) (\w+)(?: final)?(?: :[^;{]*)? \{",
+TYPE = re.compile(r"^(?:class|struct|union|enum(?: class| struct)?) "
+                  r"(?:\[\[.*?\]\] |alignas\(.*?\) )*(\w+)(?: final)?(?:\s+:[^;{]*)? \{",
                   re.MULTILINE)
 
 

@@ -192,7 +192,8 @@ def check_planted():
     others = [Source(f"src/{name}", f"// {about}\n#pragma once\n{more}") for name, about, more in (
         ("base/bytes.hpp", "Bytes.", ""),
         ("loop/loop.hpp", "The loop.", ""),
-        ("net/network.hpp", "Network.", "namespace moshpit {\nclass Network {};\n}\n"),
+        ("net/network.hpp", "Network.",
+         "namespace moshpit {\nclass Network {};\nclass Link {};\n}\n"),
         ("net/sockets.hpp", "Sockets. Private to net/.", ""),
         ("match/grid_key.hpp", "GridKey. Pure.", ""),
         ("reduce/reducer.hpp", "Reducer. A pure machine.", ""),

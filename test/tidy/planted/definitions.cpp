@@ -3,6 +3,8 @@ namespace moshpit {
 
 // next line: one_definition
 struct Network {};
+// next line: one_definition
+class [[nodiscard]] Link {};
 
 inline namespace other {
 struct Network {};
