@@ -36,7 +36,11 @@ def append(file: Path, run: Run) -> None:
 
 
 def tables(runs: list[Run]) -> str:
-    """Each system's best setting comes first. Cells are medians, with the range in brackets."""
+    """Each system's best setting comes first. Cells are medians, with the range in brackets.
+
+    "Loss of the mean" is what a free final average would give. "CPU cores" leaves out the router
+    and hivemind's child processes.
+    """
     lines = []
     for title, comparable in _grouped(runs, _conditions).items():
         best = _best_settings(comparable)
