@@ -33,6 +33,11 @@ constexpr std::size_t seals_kept = 16;
 constexpr Duration longest_refusal = 20s;
 constexpr std::uint64_t periods_of_refusal = 4;
 
+// A newcomer that steps with a downloaded state is behind already, so a merge costs it nothing.
+bool may_be_level(const Enrolment* listener) {
+  return listener->ready.step == 0 || listener->steps_attended > 0 || listener->has_replayed;
+}
+
 }  // namespace
 
 Leader::Leader(const RunPlan& plan, const PeerId& self, double bulk_weight, Random random,
@@ -72,6 +77,7 @@ void Leader::hear(const Contact& from, Join join, Duration round_trip, Time now)
   Enrolment* const member = enrol(from, round_trip, now);
   if (member == nullptr) return;
   member->listens = member->listens || join.listens;
+  member->has_replayed = member->has_replayed || (join.listens && !join.is_stepping);
   member->is_awaited = join.is_stepping || !has_called();
   member->ready.neighbors = std::move(join.neighbors);
   member->knows_call = 0;
@@ -318,8 +324,8 @@ std::size_t Leader::send_away(const Ruling& ruling, std::span<Enrolment*> member
   const auto attendees = members.first(ruling.members.size());
   for (const Enrolment* one : attendees) sent_away_.erase(one->contact.id);
   std::erase_if(sent_away_, [now](const auto& one) { return now > one.second + longest_refusal; });
-  const std::vector<bool> goes =
-      not_worth_a_merge(ruling, members.size() > attendees.size() || !sent_away_.empty());
+  const bool has_listeners = std::ranges::any_of(members.subspan(attendees.size()), may_be_level);
+  const std::vector<bool> goes = not_worth_a_merge(ruling, has_listeners || !sent_away_.empty());
   bool keeps_a_host = false;
   for (std::size_t i = 0; i < goes.size(); ++i)
     keeps_a_host = keeps_a_host || (!goes[i] && attendees[i]->contact.is_host());

@@ -121,6 +121,28 @@ TEST_F(LeaderOfSides, APeerThatIsOnlyBehindIsMergedUnlessThatLeavesAListenerBehi
   EXPECT_TRUE(merges());
 }
 
+// The listener is a newcomer whose first note has come too late.
+class LeaderOfANewcomer : public LeaderOfSides {
+ protected:
+  void replace_listener(const Join& first) {
+    leader->remove(peers[3].id, false, now);
+    peers[3].id.bytes[1] = std::byte{1};
+    leader->hear(peers[3], first, 10ms, now);
+    begin(call.step, {3});
+  }
+};
+
+TEST_F(LeaderOfANewcomer, ADownloadedStateIsBehindAlreadyAndPreventsNoMerge) {
+  replace_listener({.listens = true, .is_stepping = true});
+  EXPECT_TRUE(admits({1}, {0}, true));
+  EXPECT_TRUE(merges());
+}
+
+TEST_F(LeaderOfANewcomer, AReplayedStateIsNotLeftBehind) {
+  replace_listener({.listens = true});
+  EXPECT_FALSE(admits({1}, {0}, true));
+}
+
 TEST_F(LeaderOfSides, NoMergeCutsTheLogOfAPeerThatWasSentAwayToReplayIt) {
   ASSERT_FALSE(admits({1}, {0}, true));
   leader->remove(peers[2].id, false, now);
