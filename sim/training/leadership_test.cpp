@@ -19,6 +19,8 @@ class Leadership : public ::testing::Test {
   static constexpr std::size_t peers = 6;
 
   void start() {
+    states.clear();
+    is_started = false;
     FleetOptions options{.speeds = std::vector(peers, 1.0), .steps = 2000, .network = slow_links()};
     options.on_step = [this](std::size_t peer, const StepReport& report) {
       if (report.rounds.empty() || report.rounds[0].view.count() < 2) return;
@@ -45,6 +47,12 @@ class Leadership : public ::testing::Test {
 
   Host& host(std::size_t peer) { return fleet->world().host(peer); }
   std::size_t other(std::size_t after_leader) const { return (leader + after_leader) % peers; }
+
+  Time await_seal() {
+    sealed_at = nullptr;
+    fleet->world().run_until([this] { return sealed_at != nullptr; }, fleet->world().now() + 5s);
+    return fleet->world().now();
+  }
 
   void expect_equal_group_of(std::size_t size, Duration after) {
     fleet->run_for(after);
@@ -102,15 +110,23 @@ TEST_F(Leadership, AKilledLeaderIsReplacedAtOnce) {
   EXPECT_LT(longest_step, 1s);
 }
 
+// The successor may be any member, and would have the seal without being told.
 TEST_F(Leadership, ASealThatHasReachedOneMemberHoldsForAll) {
   start();
-  sealed_at = nullptr;
-  fleet->world().run_until([this] { return sealed_at != nullptr; }, fleet->world().now() + 5s);
-  std::vector<Host*> others;
-  for (std::size_t i = 1; i < peers; ++i) others.push_back(&host(other(i)));
-  fleet->world().split(std::vector{&host(leader)}, others);
-  host(leader).vanish();
-  expect_equal_group_of(peers - 1, 6s);
+  const Time arrival = await_seal();
+  for (const std::size_t reached : {1U, 2U}) {
+    start();
+    fleet->world().run_until(arrival - 1ms);
+    std::vector<Host*> others;
+    for (std::size_t i = 1; i < peers; ++i) {
+      if (i != reached) others.push_back(&host(other(i)));
+    }
+    fleet->world().split(std::vector{&host(leader)}, others);
+    await_seal();
+    ASSERT_EQ(sealed_at, &host(other(reached)));
+    host(leader).vanish();
+    expect_equal_group_of(peers - 1, 6s);
+  }
 }
 
 TEST_F(Leadership, ASilentOwnerIsLeftOutLongBeforeItsLinkCloses) {
