@@ -36,5 +36,19 @@ TEST(ClaimBoard, ANewcomerToAFullGridLooksAtSomeCellsAndNotAtAllAtOnce) {
   EXPECT_LE(directory.reads, 512u) << "there are as many cells, and it made four turns";
 }
 
+// A rival's claim may be found only at its renewal, half a second later.
+TEST(ClaimBoard, AnEmptyCellIsSettledOnlyAfterARivalWouldHaveBeenFound) {
+  TestSwarm swarm(1, 1);
+  const Grid grid = Grid::parse("8x8").value();
+  TestDirectory directory(swarm.hosts[0]->loop(),
+                          [](const DirectoryKey&) { return std::vector<Record>(); });
+  ClaimBoard board(swarm.peers[0]->network, directory, RunId{}, grid);
+  board.claim_for(1, grid);
+  swarm.pass(1s);
+  EXPECT_FALSE(board.is_settled());
+  swarm.pass(4s);
+  EXPECT_TRUE(board.is_settled());
+}
+
 }  // namespace
 }  // namespace moshpit
