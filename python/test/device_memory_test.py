@@ -4,6 +4,7 @@
   MOSHPIT_TEST_DEVICE=fake PYTHONPATH=build/release/python python/test/device_memory_test.py
 """
 
+import contextlib
 import struct
 import time
 import types
@@ -155,8 +156,9 @@ class Billion(unittest.TestCase):
 
     def packer_for(self, ranks, switch):
         """Returns it, and a function that makes a pass over a fragment."""
-        device, bus = torch.device("meta"), mock.NonCallableMock(["upload", "read", "send", "wait"])
+        device, bus = torch.device("meta"), mock.NonCallableMock(["read", "send", "wait"])
         bus.upload = bus.read = lambda *_: None  # a mock would keep the tensors
+        bus.uploading = lambda one: contextlib.nullcontext(torch.empty_like(one, device="cpu"))
         team = types.SimpleNamespace(index=0, count=ranks, gather=lambda own: [own],
                                      collect=lambda own: [own], add_on_devices=torch.clone)
         weights = types.SimpleNamespace(is_sharded=ranks > 1, read=bus.read, write=bus.read)

@@ -200,6 +200,17 @@ class PinnedMemory(OptimizerRuns):
             with mock.patch.multiple(bus, FLAT_SIZE=64, _recorded_event=events):
                 self.round_trip(tensors)
 
+    def test_uploads_of_any_size_arrive_after_the_reads_that_were_waiting(self):
+        for size in (0, 40, 64, 65, 1000):
+            with self.subTest(size), mock.patch.object(bus, "FLAT_SIZE", 64):
+                link, target, before = bus.Bus(), torch.ones(size, device=DEVICE), torch.empty(size)
+                link.read(target, before.copy_)
+                with link.uploading(target) as memory:
+                    torch.arange(size, out=memory)
+                link.wait()
+                self.assertEqual(before.tolist(), [1] * size)
+                self.assertEqual(target.tolist(), list(range(size)))
+
 
 class Holder(nn.Module):
     """Takes tensors as they come, as extra state and for remember()."""

@@ -72,11 +72,25 @@ class Bus:
             self._add(_Route(False, device, values.dtype), values, receiver)
 
     def upload(self, values: Tensor, target: Tensor) -> None:
-        """Copies between flat tensors, and needs device memory for only a part of them."""
+        """Copies between flat tensors, and needs no device memory."""
         count = self._copy_bytes // values.element_size()
         for part, place in zip(values.split(count), target.split(count)):
-            self.write(part, target.device, place.copy_)
+            with self.uploading(place) as memory:
+                memory.copy_(part)
+
+    @contextlib.contextmanager
+    def uploading(self, target: Tensor) -> Iterator[Tensor]:
+        """Yields main memory that the block fills, and then copies it into the flat `target`."""
+        size = target.numel() * target.element_size()
+        if size > self._copy_bytes:
+            values = torch.empty_like(target, device="cpu")
+            yield values
+            self.upload(values, target)
+            return
         self.send()
+        with self._staged(size, target.dtype, target.device, []) as memory:
+            yield memory
+            target.copy_(memory, non_blocking=True)
 
     def send(self) -> None:
         while self._waiting:
@@ -131,19 +145,31 @@ class Bus:
     def _copy(self, route: _Route, items: _Items) -> None:
         flat = [tensor.reshape(-1) for tensor, _ in items]
         lengths = [len(one) for one in flat]
-        while (memory := self._ring.take(sum(lengths) * flat[0].element_size())) is None:
+        arrivals: _Items = []
+        with self._staged(sum(lengths) * flat[0].element_size(), route.dtype, route.device,
+                          arrivals if route.to_host else []) as memory:
+            target = _start_copy(route, flat, memory)
+            arrivals.extend((part.view(tensor.shape), receiver) for part, (tensor, receiver)
+                            in zip(target.split_with_sizes(lengths), items))
+        if not route.to_host:
+            _deliver(arrivals)
+
+    @contextlib.contextmanager
+    def _staged(self, size: int, dtype: torch.dtype, device: torch.device,
+                arrivals: _Items) -> Iterator[Tensor]:
+        """Yields `size` bytes of the ring, which stay taken until the block's copy completes.
+
+        The block may add to `arrivals`, which are delivered then.
+        """
+        while (memory := self._ring.take(size)) is None:
             self._complete(1)
         try:
-            target = _start_copy(route, flat, memory.view(route.dtype))
-            arrivals = [(part.view(tensor.shape), receiver) for part, (tensor, receiver)
-                        in zip(target.split_with_sizes(lengths), items)]
-            event = _recorded_event(route.device)
+            yield memory.view(dtype)
+            event = _recorded_event(device)
         except BaseException:  # a script may go on after the device has run out of memory
             self._ring.release_newest()
             raise
-        self._in_flight.append(_Copy(route.device, event, arrivals if route.to_host else []))
-        if not route.to_host:
-            _deliver(arrivals)
+        self._in_flight.append(_Copy(device, event, arrivals))
 
     def _complete(self, count: int) -> None:
         """Waits for at least this many of the oldest copies, and delivers them."""
@@ -176,7 +202,7 @@ def refuse_graph_capture(devices: Iterable[torch.device]) -> None:
 
 def _start_copy(route: _Route, flat: list[Tensor], memory: Tensor) -> Tensor:
     if route.to_host:
-        return memory.copy_(torch.cat(flat), non_blocking=True)
+        return memory.copy_(flat[0] if len(flat) == 1 else torch.cat(flat), non_blocking=True)
     target = torch.empty(len(memory), dtype=route.dtype, device=route.device)
     return target.copy_(torch.cat(flat, out=memory), non_blocking=True)
 

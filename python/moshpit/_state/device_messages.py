@@ -33,23 +33,25 @@ def arrays_in(message: bytes) -> list[Array]:
 def uploaded(arrays: list[Array], device: torch.device, bus: Bus) -> list[Tensor]:
     """In one copy, and with one view for each. Empty arrays stay on the host."""
     ends = np.cumsum([one.nbytes + -one.nbytes % WORD for one in arrays]).tolist()
-    on_host = np.empty(ends[-1], np.uint8)
-    on_device = torch.empty(len(on_host), dtype=torch.uint8, device=device)
+    on_device = torch.empty(ends[-1], dtype=torch.uint8, device=device)
     typed = {name: on_device.view(getattr(torch, name))
              for name in {one.dtype.name for one in arrays if one.size}}
-    tensors = []
-    for array, begin in zip(arrays, [0, *ends]):
-        if not array.size:
-            tensors.append(_NOTHING)
-            continue
-        place = on_host[begin:begin + array.nbytes].view(array.dtype).reshape(array.shape)
-        np.copyto(place, array)
-        strides = [one // array.itemsize for one in place.strides]
-        tensors.append(typed[array.dtype.name].as_strided(array.shape, strides,
-                                                          begin // array.itemsize))
-    if typed:
-        bus.upload(torch.from_numpy(on_host), on_device)
+    tensors = [_NOTHING] * len(arrays)
+    with bus.uploading(on_device) as memory:
+        on_host = memory.numpy()
+        for i, (array, begin) in enumerate(zip(arrays, [0, *ends])):
+            if array.size:
+                place = on_host[begin:begin + array.nbytes].view(array.dtype).reshape(array.shape)
+                np.copyto(place, array)
+                strides = [one // array.itemsize for one in place.strides]
+                tensors[i] = typed[array.dtype.name].as_strided(array.shape, strides,
+                                                                begin // array.itemsize)
     return tensors
+
+
+def _bytes_as_indices(rows: Array) -> Array:
+    """The host converts these few values, which saves the device two launches."""
+    return rows.ravel().astype(np.int32)
 
 
 class Magnified:
@@ -78,9 +80,9 @@ class Packed:
 
     def of(self, slab: SlabShape) -> list[Array]:
         first, last = self._masked.searchsorted([slab.rows.start, slab.rows.stop])
-        return [self._flips[slab.chunks], self._scales[slab.rows], self._negative[slab.rows],
-                self._masked[first:last] - slab.rows.start, self._zeros[first:last],
-                *self._magnified.of(slab)]
+        return [_bytes_as_indices(self._flips[slab.chunks]), self._scales[slab.rows],
+                self._negative[slab.rows].ravel(), self._masked[first:last] - slab.rows.start,
+                self._zeros[first:last], *self._magnified.of(slab)]
 
 
 class PassMessage:
@@ -90,12 +92,16 @@ class PassMessage:
         self.target, self.begin, self.kind = int(target), int(begin), int(kind)
         self.mean_pull, self.beyond, self.beyond_per_share = factors[:3]
         self.drift = DriftOrder(*factors[3:])
-        self.flips = flips.reshape(-1, ROW_BYTES)
-        self.magnified = Magnified(places, by_place)
+        self._flips = flips.reshape(-1, ROW_BYTES)
+        self._magnified = Magnified(places, by_place)
         given = (Packed(*arrays[i:i + Packed.ARRAYS]) for i in range(0, len(arrays), Packed.ARRAYS))
         self.means = [next(given) for _ in range(int(means))]
         self.taken = [next(given) for _ in range(int(taken))]
         self.under_way = list(given)
+
+    def to_pack(self, slab: SlabShape) -> list[Array]:
+        """The flips, and the places and factors of the magnified values."""
+        return [_bytes_as_indices(self._flips[slab.chunks]), *self._magnified.of(slab)]
 
     @property
     def reads_anchor(self) -> bool:

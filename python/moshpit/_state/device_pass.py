@@ -145,7 +145,7 @@ class DevicePass:
             self._download(work.slab.shape, packed)
 
     def _read(self, shape: SlabShape, weights: Weights, own: Optional[SlabPass]) -> None:
-        flat = flat_in(self._room, shape)
+        flat = own.slab.flat if own else flat_in(self._room, shape)
         if own or weights.is_sharded:
             weights.read(shape.values, flat, own is not None)
         if weights.is_sharded:
@@ -162,11 +162,7 @@ class DevicePass:
         self._machine.team.add_on_devices(flat)
 
     def _write(self, shape: SlabShape, weights: Weights, own: Optional[SlabPass]) -> None:
-        flat = flat_in(self._room, shape)
-        if own:
-            own.slab.own_to_flat()
-        else:
-            flat.zero_()
+        flat = own.slab.own_to_flat() if own else flat_in(self._room, shape).zero_()
         self._machine.team.add_on_devices(flat)
         weights.write(shape.values, flat)
 

@@ -53,17 +53,17 @@ class RowKernels:
         self._zero_octets = quarters[1].view(-1, 8)
         self._sign_bytes, self._mask_bytes = (
             one.view(torch.int32).view(-1)[:len(self._octets)] for one in (second, first))
+        self._mask_rows = self._mask_bytes.view(-1, ROW_BYTES)
 
     def unpacked(self, packed: PackedRows) -> Tensor:
         """The result is the second scratch matrix."""
         constants = self._constants
-        self._sign_bytes.copy_(packed.negative.view(-1))
+        self._sign_bytes.copy_(packed.negative)
         torch.index_select(constants.signs_of_byte, 0, self._sign_bytes, out=self._octets)
         values = torch.mm(self._first, constants.hadamard, out=self._second)
         values.mul_(packed.scales).mul_(self._of_each_row(packed.flips))
         if len(packed.masked):
-            self._mask_bytes.zero_().view(-1, ROW_BYTES).index_copy_(0, packed.masked,
-                                                                     packed.zeros.int())
+            self._mask_rows.zero_().index_copy_(0, packed.masked, packed.zeros.int())
             torch.index_select(constants.bits_of_byte, 0, self._mask_bytes, out=self._zero_octets)
             values.masked_fill_(self._is_zero, 0)
         if len(packed.magnified):
@@ -87,7 +87,7 @@ class RowKernels:
         sums_by_turn.index_add_(0, self.slab.turns, self._sums_by_lane)
 
     def _of_each_row(self, flips: Tensor) -> Tensor:
-        signs = self._constants.signs_of_byte.index_select(0, flips.view(-1).int()).view(-1, BLOCK)
+        signs = self._constants.signs_of_byte.index_select(0, flips).view(-1, BLOCK)
         return torch.index_select(signs, 0, self.slab.chunk_of_row, out=self._first)
 
 

@@ -1,5 +1,6 @@
 """Slab: whole chunks of a fragment that a device computes at once, as rows of 128 values."""
 
+from functools import cached_property
 from typing import NamedTuple
 
 import numpy as np
@@ -57,9 +58,9 @@ class Slab:
     def __init__(self, shape: SlabShape, codes: Tensor, room: Tensor) -> None:
         self.shape = shape
         self.own, *self.scratch, self.moved = room[:, :len(codes)].unbind()
-        self._flat = flat_in(room, shape)
+        self.flat = flat_in(room, shape)
         zeros = room.new_zeros(BLOCK)
-        self._runs_and_gaps = [one for run, gap in zip(self._flat.split_with_sizes(shape.runs),
+        self._runs_and_gaps = [one for run, gap in zip(self.flat.split_with_sizes(shape.runs),
                                                        shape.gaps)
                                for one in (run, zeros[:gap]) if len(one)]
         numbers = torch.arange(LANES, dtype=torch.int32, device=codes.device)
@@ -74,10 +75,14 @@ class Slab:
         torch.cat(self._runs_and_gaps, out=matrix.view(-1))
         return matrix
 
-    def own_to_flat(self) -> None:
-        lengths = np.ravel([self.shape.runs, self.shape.gaps], "F").tolist()
-        torch.cat(self.own.view(-1).split_with_sizes(lengths)[::2], out=self._flat)
+    def own_to_flat(self) -> Tensor:
+        return torch.cat(self._own_runs, out=self.flat)
 
     def sum_by_bundle(self, rows: Tensor) -> Tensor:
         sums = rows.new_zeros(self.shape.bundles, 1)
         return sums.index_add_(0, self.bundle_of_row, rows.sum(1, keepdim=True))
+
+    @cached_property
+    def _own_runs(self) -> tuple[Tensor, ...]:
+        lengths = np.ravel([self.shape.runs, self.shape.gaps], "F").tolist()
+        return self.own.view(-1).split_with_sizes(lengths)[::2]

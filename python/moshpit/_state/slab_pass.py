@@ -19,8 +19,7 @@ class SlabPass:
         works = (order.means, order.taken, order.under_way)
         arrays = [one for kind in works for packed in kind for one in packed.of(shape)]
         self._flips, self._places, self._factors, *rest = uploaded(
-            [order.flips[shape.chunks], *order.magnified.of(shape), *arrays], self.slab.own.device,
-            bus)
+            [*order.to_pack(shape), *arrays], self.slab.own.device, bus)
         given = (PackedRows(*rest[i:i + Packed.ARRAYS]) for i in range(0, len(rest), Packed.ARRAYS))
         self._means, self._taken, self._under_way = ([next(given) for _ in one] for one in works)
 
