@@ -5,10 +5,12 @@ Needs root. All hosts have equal emulated links, so the helper's is the bottlene
 """
 
 import argparse
+import itertools
 import multiprocessing
 import os
 import subprocess
 import time
+from functools import partial
 from multiprocessing.queues import SimpleQueue
 from pathlib import Path
 
@@ -38,6 +40,13 @@ def average(host: Host, rank: int, invite: str, options: argparse.Namespace,
     time.sleep(3600)  # the others may still be receiving
 
 
+def block_direct_paths(hosts: list[Host]) -> None:
+    """Otherwise the peers would punch a hole, and leave the relay."""
+    for host, other in itertools.permutations(hosts, 2):
+        subprocess.run(["ip", "route", "add", "blackhole", other.address], check=True,
+                       preexec_fn=partial(linux.enter_network, host.namespace))
+
+
 def peak_mebibytes(pid: int) -> float:
     return int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
@@ -54,6 +63,7 @@ def main() -> None:
     check_requirements(router)
     link = Link(bytes_per_second=options.mbit * 1e6 / 8)
     with network(router, [link] * (options.peers + 1)) as (home, *hosts):
+        block_direct_paths(hosts)
         invite = subprocess.check_output([program, "invite", "new", f"{home.address}:4000"],
                                          text=True).strip()
 
