@@ -18,7 +18,7 @@ struct Enrolment {
   Contact contact;
   std::uint32_t number = 0;  // in the order of joining
   bool listens = false;
-  bool has_replayed = false;  // it has listened without stepping
+  bool was_level = false;  // under the former leader, or by a replay
   bool is_awaited = false;
   bool has_seat = false;
   bool takes_turns = false;

@@ -35,7 +35,7 @@ constexpr std::uint64_t periods_of_refusal = 4;
 
 // A newcomer that steps with a downloaded state is behind already, so a merge costs it nothing.
 bool may_be_level(const Enrolment* listener) {
-  return listener->ready.step == 0 || listener->steps_attended > 0 || listener->has_replayed;
+  return listener->ready.step == 0 || listener->steps_attended > 0 || listener->was_level;
 }
 
 }  // namespace
@@ -46,7 +46,8 @@ Leader::Leader(const RunPlan& plan, const PeerId& self, double bulk_weight, Rand
       self_(self),
       random_(random),
       calls_(plan, self, bulk_weight),
-      heritage_(std::move(heritage)) {
+      heritage_(std::move(heritage)),
+      inherited_(heritage_.linked) {
   for (const Lineup& lineup : heritage_.latest) calls_.adopt_seats(lineup);
   called_ = heritage_.called;
   heritage_.linked.push_back(self);
@@ -60,7 +61,10 @@ Leader::Leader(const RunPlan& plan, const PeerId& self, double bulk_weight, Rand
 Enrolment* Leader::enrol(const Contact& peer, Duration round_trip, Time now) {
   if (!has(peer.id) && members_.size() == fleet_limit) return nullptr;
   Enrolment& member = members_[peer.id];
-  if (member.number == 0) member.number = ++enrolled_;
+  if (member.number == 0) {
+    member.number = ++enrolled_;
+    member.was_level = std::erase(inherited_, peer.id) > 0;
+  }
   member.contact = peer;
   member.round_trip = round_trip;
   member.heard = now;
@@ -77,7 +81,7 @@ void Leader::hear(const Contact& from, Join join, Duration round_trip, Time now)
   Enrolment* const member = enrol(from, round_trip, now);
   if (member == nullptr) return;
   member->listens = member->listens || join.listens;
-  member->has_replayed = member->has_replayed || (join.listens && !join.is_stepping);
+  member->was_level = member->was_level || (join.listens && !join.is_stepping);
   member->is_awaited = join.is_stepping || !has_called();
   member->ready.neighbors = std::move(join.neighbors);
   member->knows_call = 0;

@@ -95,6 +95,7 @@ class Leader {
   Random random_;
   CallMaker calls_;
   Heritage heritage_;
+  std::vector<PeerId> inherited_;  // the former leader's members
   RecentLags lags_;
   std::optional<Stragglers> gathering_;
   std::map<PeerId, Enrolment> members_;

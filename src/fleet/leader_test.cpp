@@ -143,6 +143,13 @@ TEST_F(LeaderOfANewcomer, AReplayedStateIsNotLeftBehind) {
   EXPECT_FALSE(admits({1}, {0}, true));
 }
 
+TEST_F(LeaderOfSides, ASuccessorDoesNotTakeALateMemberForANewcomer) {
+  lead(heritage_of(call.step));
+  for (std::size_t peer = 0; peer < peers.size(); ++peer) join(peer);
+  begin(call.step, {3});
+  EXPECT_FALSE(admits({1}, {0}, true));
+}
+
 TEST_F(LeaderOfSides, NoMergeCutsTheLogOfAPeerThatWasSentAwayToReplayIt) {
   ASSERT_FALSE(admits({1}, {0}, true));
   leader->remove(peers[2].id, false, now);
