@@ -200,6 +200,14 @@ class PinnedMemory(OptimizerRuns):
             with mock.patch.multiple(bus, FLAT_SIZE=64, _recorded_event=events):
                 self.round_trip(tensors)
 
+    def test_the_device_conjugates_because_the_host_would_not_wait_for_the_values(self):
+        memory, values = mock.Mock(), torch.tensor([1j, 2j])
+        for lazy in (values.conj(), values.conj().imag):
+            bus._start_copy(bus._Route(True, DEVICE, lazy.dtype), [lazy], memory)
+            source, = memory.copy_.call_args.args
+            self.assertFalse(source.is_conj() or source.is_neg())
+            self.assertEqual(source.tolist(), lazy.tolist())
+
     def test_uploads_of_any_size_arrive_after_the_reads_that_were_waiting(self):
         for size in (0, 40, 64, 65, 1000):
             with self.subTest(size), mock.patch.object(bus, "FLAT_SIZE", 64):

@@ -202,7 +202,9 @@ def refuse_graph_capture(devices: Iterable[torch.device]) -> None:
 
 def _start_copy(route: _Route, flat: list[Tensor], memory: Tensor) -> Tensor:
     if route.to_host:
-        return memory.copy_(flat[0] if len(flat) == 1 else torch.cat(flat), non_blocking=True)
+        # copy_() may apply a lazy conjugation on the host, before the values have arrived.
+        source = flat[0].resolve_conj().resolve_neg() if len(flat) == 1 else torch.cat(flat)
+        return memory.copy_(source, non_blocking=True)
     target = torch.empty(len(memory), dtype=route.dtype, device=route.device)
     return target.copy_(torch.cat(flat, out=memory), non_blocking=True)
 
