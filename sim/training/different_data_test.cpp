@@ -1,9 +1,10 @@
-// Peers with different classes, in simulated runs of auto mode.
+// Peers with different data, in simulated runs of auto mode.
 #include <array>
 #include <cmath>
 #include <gtest/gtest.h>
 #include <numeric>
 
+#include "base/norms.hpp"
 #include "sim/training/auto_fleet.hpp"
 
 namespace moshpit::sim {
@@ -170,6 +171,54 @@ TEST(DifferentData, NewClassesAtOnePeerAreLearnt) {
     ASSERT_TRUE(fleet.finish());
     EXPECT_EQ(fleet.peer(0).auto_training().mishaps().dropped, 0U) << seed;
     EXPECT_LT(fleet.model(0).validation_loss() - loss_of_one_process(data, 1000), 0.4) << seed;
+  }
+}
+
+// Gradient descent on the squared distance from a target.
+class TargetModel final : public FleetModel {
+ public:
+  // All targets have the same middle, whose values have a size of 1.
+  explicit TargetModel(float offset) {
+    Random fixed(1);
+    for (std::size_t i = 0; i < middle_.size(); ++i) {
+      middle_[i] = static_cast<float>(fixed.normal());
+      target_[i] = middle_[i] + offset * static_cast<float>(fixed.normal());
+    }
+  }
+
+  TrainedModel trained() override {
+    return {weights_, gradients_, {}, {}, [this] {
+              for (std::size_t i = 0; i < weights_.size(); ++i)
+                weights_[i] -= 0.05F * gradients_[i];
+            }};
+  }
+  void compute_gradients() override {
+    std::ranges::transform(weights_, target_, gradients_.begin(), std::minus());
+  }
+  const std::vector<float>& parameters() const override { return weights_; }
+  using FleetModel::validation_loss;
+  double validation_loss(const std::vector<float>& weights) const override {
+    return distance_between(weights, middle_) / norm_of(middle_);
+  }
+
+ private:
+  std::vector<float> weights_ = std::vector<float>(16384);
+  std::vector<float> gradients_ = weights_;
+  std::vector<float> middle_ = weights_;
+  std::vector<float> target_ = weights_;
+};
+
+// The run has about seven periods, so the means are still long at its end. A lone peer ends at 0.1.
+TEST(DifferentData, AShortRunDoesNotTakeRoundingErrorsForDrift) {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    FleetOptions options{.speeds = {1, 0.6}, .steps = 200, .seed = seed, .network = slow_links()};
+    options.network.bulk_weight = 18e3;
+    options.model = [offset = 0.1F](Random) mutable {
+      return std::make_unique<TargetModel>(offset = -offset);
+    };
+    AutoFleet fleet(options);
+    ASSERT_TRUE(fleet.finish());
+    EXPECT_LT(fleet.model(0).validation_loss(), 0.06) << seed;
   }
 }
 

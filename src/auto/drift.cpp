@@ -19,7 +19,9 @@ constexpr float steps_of_a_window = 16;
 constexpr double persistence_of_drift = 0.25;
 // So many make the noise of the sketches small beside that.
 constexpr double windows_remembered = 10;
-// Differences of less than this share of the group's step count less.
+// Differences of less than this share of the group's step count less. So do those that are as small
+// beside the rounded means, which are longer while the anchor catches up with the peers, because D
+// would then learn mostly their rounding errors.
 constexpr double small_difference = 0.5;
 // With more, D feeds the oscillations of an optimizer near the edge of stability. It begins as the
 // plain mean of its pulls, because a running mean from zero would be too short for five periods.
@@ -47,7 +49,8 @@ void renew_drift(double renewal, std::span<const float> latest, std::span<float>
     drift[i] = kept * drift[i] + static_cast<float>(renewal) * latest[i];
 }
 
-void Drift::observe(const ChangeSketch& change, std::uint64_t steps, const Tempo& group) {
+void Drift::observe(const ChangeSketch& change, std::uint64_t steps, const Tempo& group,
+                    double squares_of_mean) {
   if (group.stride.steps <= 0) return;
   if (steps > 0) steps_of_turn_ = usual_steps_.add(static_cast<double>(steps));
   for (std::size_t i = 0; i < change.size(); ++i) {
@@ -56,19 +59,21 @@ void Drift::observe(const ChangeSketch& change, std::uint64_t steps, const Tempo
   }
   window_.steps += static_cast<float>(steps);
   window_.steps_of_group += group.stride.steps;
+  window_.squares_of_means += squares_of_mean;
   if (window_.steps >= steps_of_a_window) end_window();
   const bool is_likely = is_measured_ || group.drifts;
   is_measured_ = persistence_.value() > persistence_of_drift / (is_likely ? 2 : 1);
 }
 
 void Drift::end_window() {
-  const auto [own, of_group, steps, steps_of_group] = std::exchange(window_, {});
+  const auto [own, of_group, steps, steps_of_group, squares_of_means] = std::exchange(window_, {});
   ChangeSketch apart{};
   for (std::size_t i = 0; i < apart.size(); ++i)
     apart[i] = own[i] / steps - of_group[i] / steps_of_group;
   const double small = small_difference / steps_of_group;
-  const double squares = std::max(std::sqrt(dot(apart, apart) * dot(earlier_, earlier_)),
-                                  small * small * dot(of_group, of_group));
+  const double squares =
+      std::max(std::sqrt(dot(apart, apart) * dot(earlier_, earlier_)),
+               small * small * std::max(dot(of_group, of_group), squares_of_means));
   // The second window has no earlier one either. Its zero halves the first cosine, which is noisy.
   if (previous_ != ChangeSketch() || earlier_ != ChangeSketch())
     persistence_.add(squares > 0 ? dot(apart, earlier_) / squares : 0, windows_remembered);

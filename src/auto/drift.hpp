@@ -39,7 +39,8 @@ void renew_drift(double renewal, std::span<const float> latest, std::span<float>
 class Drift {
  public:
   // After each mean, with the change of so many local steps, which may be none.
-  void observe(const ChangeSketch& change, std::uint64_t steps, const Tempo& group);
+  void observe(const ChangeSketch& change, std::uint64_t steps, const Tempo& group,
+               double squares_of_mean);
   void local_step_ended() { ++steps_; }
 
   bool is_measured() const { return is_measured_; }
@@ -57,6 +58,7 @@ class Drift {
     ChangeSketch of_group{};
     float steps = 0;
     float steps_of_group = 0;
+    double squares_of_means = 0;
   };
   Window window_;
   ChangeSketch previous_{};  // how a step differed from the group's in the window before

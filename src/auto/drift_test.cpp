@@ -22,7 +22,7 @@ double corrected_share(Drift& drift, float constant, std::uint64_t steps) {
       one = 0.9F * one + 0.1F * (static_cast<float>(random.normal()) + constant);
       change[i % change.size()] += one;
     }
-    drift.observe(change, steps, {.stride = {.steps = static_cast<float>(steps)}});
+    drift.observe(change, steps, {.stride = {.steps = static_cast<float>(steps)}}, 0);
     share += drift.order(true, 0).is_kept ? 1.0 / 500 : 0;
   }
   return share;
@@ -40,8 +40,8 @@ TEST(Drift, IsCorrectedOnlyWhileItIsMeasured) {
 TEST(Drift, IsMeasuredBetweenPeersThatTakeTurns) {
   Drift drift;
   for (int turn = 0; turn < 10; ++turn) {
-    drift.observe({8}, 8, {.stride = {.change = {4}, .steps = 4}});
-    drift.observe({}, 0, {.stride = {.change = {-4}, .steps = 4}});
+    drift.observe({8}, 8, {.stride = {.change = {4}, .steps = 4}}, 16);
+    drift.observe({}, 0, {.stride = {.change = {-4}, .steps = 4}}, 16);
   }
   EXPECT_TRUE(drift.order(true, 0).is_kept);
 }
@@ -50,14 +50,25 @@ TEST(Drift, IsMeasuredInThreeWindowsIfItIsPlainOrOthersHaveIt) {
   const auto is_measured = [](float cosine, bool others_drift) {
     const Tempo group{.stride = {.steps = 16}, .drifts = others_drift};
     Drift drift;
-    for (int window = 0; window < 2; ++window) drift.observe({1}, 16, group);
-    drift.observe({cosine, std::sqrt(1 - cosine * cosine)}, 16, group);
+    for (int window = 0; window < 2; ++window) drift.observe({1}, 16, group, 0);
+    drift.observe({cosine, std::sqrt(1 - cosine * cosine)}, 16, group, 0);
     return drift.is_measured();
   };
   EXPECT_TRUE(is_measured(0.6F, false));
   EXPECT_FALSE(is_measured(0.4F, false));
   EXPECT_TRUE(is_measured(0.4F, true));
   EXPECT_FALSE(is_measured(0.2F, true));
+}
+
+TEST(Drift, IsNotMeasuredBesideMuchLongerMeans) {
+  const auto is_measured = [](double length_of_mean) {
+    Drift drift;
+    for (int window = 0; window < 10; ++window)
+      drift.observe({1}, 16, {.stride = {.steps = 16}}, length_of_mean * length_of_mean);
+    return drift.is_measured();
+  };
+  EXPECT_TRUE(is_measured(2));
+  EXPECT_FALSE(is_measured(5));
 }
 
 TEST(Drift, StopsAdvancingWithoutAverages) {

@@ -1,12 +1,14 @@
 #include "auto/replica.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "auto/anchor_writer.hpp"
 #include "base/norms.hpp"
 #include "base/parallel.hpp"
 #include "base/shared_draft.hpp"
+#include "codec/packing.hpp"
 
 namespace moshpit {
 namespace {
@@ -50,22 +52,28 @@ void Replica::prepare_mean(std::uint32_t fragment, const Packed& mean) {
   std::vector<Sketch> sums((old.size() + Sketcher::block_size - 1) / Sketcher::block_size);
   const std::span<const ChunkShape> chunks = shapes_.chunks(fragment);
   const std::vector<Range> batches = batches_of(chunks);
+  std::vector<double> squares(chunks.size());
   Values moved = Values::written(old.size(), take_spare(old.size()), [&](std::span<float> out) {
     in_parallel(batches.size(), [&](std::size_t batch) {
       AnchorWriter writer(old, out, sketcher, sums);
-      for (std::size_t i = batches[batch].begin; i < batches[batch].end; ++i)
-        writer.add(chunks[i], mean.at(i));
+      for (std::size_t i = batches[batch].begin; i < batches[batch].end; ++i) {
+        const PackedChunk one = mean.at(i);
+        writer.add(chunks[i], one);
+        if (!one.bytes.empty()) squares[i] = packed_squares(chunks[i], one.codec, one.bytes.view());
+      }
     });
   });
   for (const Sketch& one : sums) sketcher.add_sums(one);
-  prepared_ = {old, &mean, std::move(moved), sketcher.sketch()};
+  prepared_ = {old, &mean, std::move(moved), sketcher.sketch(),
+               std::accumulate(squares.begin(), squares.end(), 0.0)};
 }
 
-void Replica::add_mean(std::uint32_t fragment, const Packed& mean) {
+double Replica::add_mean(std::uint32_t fragment, const Packed& mean) {
   const bool fits = prepared_.mean == &mean && prepared_.from.data() == anchor(fragment).data();
   if (!fits) prepare_mean(fragment, mean);
   Prepared next = std::exchange(prepared_, {});
   keep(parts_[fragment], std::move(next.anchor), next.sketch);
+  return next.squares;
 }
 
 void Replica::advance_to(std::uint32_t fragment, Values anchor) {

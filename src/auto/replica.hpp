@@ -25,8 +25,8 @@ class Replica {
   Lineage& lineage(std::uint32_t fragment) { return parts_[fragment].lineage; }
   const Lineage& lineage(std::uint32_t fragment) const { return parts_[fragment].lineage; }
 
-  // Empty chunks of the mean change nothing.
-  void add_mean(std::uint32_t fragment, const Packed& mean);
+  // Empty chunks of the mean change nothing. Returns its squared norm, as packed_squares() does.
+  double add_mean(std::uint32_t fragment, const Packed& mean);
   // Does the work of an add_mean() that may follow before step_ended(). Another thread may call the
   // const functions meanwhile.
   void prepare_mean(std::uint32_t fragment, const Packed& mean);
@@ -69,6 +69,7 @@ class Replica {
     const Packed* mean = nullptr;
     Values anchor;
     Sketch sketch{};
+    double squares = 0;  // of the mean
   };
 
   Values take_spare(std::size_t size);

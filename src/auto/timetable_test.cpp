@@ -53,7 +53,7 @@ TEST(Timetable, APeerThatDriftsHasWorkWaitingForATurnThatComesEarly) {
   OwnChange& change = changes[0];
   Timetable timetable(plan, changes, 0);
   for (int window = 0; window < 5; ++window)
-    change.drift().observe({1}, 16, {.stride = {.steps = 16}});
+    change.drift().observe({1}, 16, {.stride = {.steps = 16}}, 0);
   for (int step = 0; step < 14; ++step) change.local_step_ended();
   change.end_pass({PassOrder::Kind::pack}, {});
   timetable.turn_begins(0, {});

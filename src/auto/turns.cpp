@@ -282,14 +282,16 @@ void Turns::take_change(const Step& step, const StepOutcome& outcome) {
     part.rule.observe(tempo->stride, tempo->position, step.order.last_position);
   }
   if (!step.order.saves_work) part.last_gain = follows_rule ? part.rule.last_gain() : 1;
-  replica_.add_mean(step.fragment, review.mean);
+  const double squares_of_mean = replica_.add_mean(step.fragment, review.mean);
   if (step.order.tempo)
     part.tail.add(shapes_.chunks(step.fragment), review.mean, step.order.tail_share);
   passed_ += review.mean.elements;
   const bool is_merged = follows_rule && counts && !review.is_behind;
   if (review.is_outside || step.order.edit != EditRole::none) change.drift() = {};
-  if (follows_rule)
-    change.drift().observe(step.work ? step.work->fresh : ChangeSketch(), step.local_steps, *tempo);
+  if (follows_rule) {
+    change.drift().observe(step.work ? step.work->fresh : ChangeSketch(), step.local_steps, *tempo,
+                           squares_of_mean);
+  }
   Packed taken;
   if (step.work && had_weight)
     taken = chunks_of(step.work->change, outcome, ChunkOutcome::averaged);
