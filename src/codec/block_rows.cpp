@@ -1,29 +1,37 @@
 #include "codec/block_rows.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <cstring>
 #include <utility>
 
 #include "codec/few_bits.hpp"
+#include "codec/look_ahead.hpp"
 #include "codec/zero_masks.hpp"
 
 namespace moshpit {
 namespace {
 
 constexpr std::size_t row_scale_size = sizeof(std::uint16_t);
+constexpr std::size_t row_size = row_scale_size + sizeof(RowBits);
 
-std::vector<std::size_t> row_sizes_of(const ChunkShape& shape) {
-  const std::vector<Stretch> stretches = stretches_of(shape);
-  std::vector<std::size_t> sizes(stretches.back().first_block + stretches.back().blocks(),
-                                 Rotation::block);
-  for (const Stretch& one : stretches) {
-    sizes[one.first_block + one.blocks() - 1] = one.size_of_block(one.blocks() - 1);
+// A tensor's values in a chunk: whole rows, and then a short one unless `rest` is zero.
+struct RowRun {
+  std::size_t whole = 0;
+  std::size_t rest = 0;
+};
+
+std::vector<RowRun> runs_of(const ChunkShape& shape) {
+  const auto& [starts, offset] = shape.tensors;
+  std::vector<RowRun> runs;
+  auto next = std::ranges::upper_bound(starts, offset);
+  for (std::size_t first = 0; first < shape.elements;) {
+    const std::size_t end =
+        next == starts.end() ? shape.elements : std::min(*next++ - offset, shape.elements);
+    runs.push_back({(end - first) / Rotation::block, (end - first) % Rotation::block});
+    first = end;
   }
-  return sizes;
-}
-
-std::size_t padded_row(std::size_t size) {
-  return size == Rotation::block ? size : Rotation::padded(size);
+  return runs;
 }
 
 RowBits row_of(ByteView rows, std::size_t row) {
@@ -46,62 +54,94 @@ RowBits repeated(ByteView bytes) {
   return bits;
 }
 
+// Removes them from the front of the chunk.
+void append_run(RowRun run, ByteView& chunk, float factor, RowsToUnpack& rows) {
+  const std::size_t first = rows.scales.size();
+  rows.scales.resize(first + run.whole);
+  rows.negative.resize(first + run.whole);
+  const std::byte* const from = chunk.data();
+  float* const scales = rows.scales.data() + first;
+  RowBits* const negative = rows.negative.data() + first;
+  for (std::size_t i = 0; i < run.whole; ++i) {
+    look_ahead(from + i * row_size);
+    look_ahead(negative + run.whole + i, 0);  // where the next run will be written
+    scales[i] = Rotation::exact_scale(factor * load_few_bits_scale(from + i * row_size));
+    std::memcpy(negative + i, from + i * row_size + row_scale_size, sizeof(RowBits));
+  }
+  chunk = chunk.subspan(run.whole * row_size);
+  if (run.rest == 0) return;
+  const std::size_t padded = Rotation::padded(run.rest);
+  const float share = static_cast<float>(padded) / Rotation::block;
+  rows.scales.push_back(
+      Rotation::exact_scale(factor * (share * load_few_bits_scale(chunk.data()))));
+  rows.negative.push_back(repeated(chunk.subspan(row_scale_size, padded / 8)));
+  chunk = chunk.subspan(row_scale_size + padded / 8);
+}
+
+// Those of the chunk, and one for each short row.
+void append_masked(std::span<const RowRun> runs, ByteView masks, std::size_t first_row,
+                   RowsToUnpack& rows) {
+  const auto next_masked = [&masks] {
+    return masks.empty() ? SIZE_MAX : std::size_t{read_little_endian<std::uint16_t>(masks)};
+  };
+  const auto append_row = [&](std::size_t row, std::size_t size) {
+    RowBits zeros{};
+    if (next_masked() == row) {
+      zeros = repeated(masks.first(mask_size).last(mask_bytes));
+      masks = masks.subspan(mask_size);
+    }
+    rows.masked.push_back(static_cast<std::int64_t>(first_row + row));
+    rows.zeros.push_back(with_padding_set(zeros, size, true));
+  };
+  std::size_t end = 0;
+  for (const auto& [whole, rest] : runs) {
+    end += whole;
+    while (next_masked() < end) append_row(next_masked(), Rotation::block);
+    if (rest > 0) append_row(end++, rest);
+  }
+}
+
 // Returns the chunk's magnified values.
 std::vector<Magnified> append_rows(const ChunkShape& shape, ByteView chunk, float factor,
                                    RowsToUnpack& rows) {
-  const std::vector<std::size_t> sizes = row_sizes_of(shape);
+  const std::vector<RowRun> runs = runs_of(shape);
   const std::size_t first_row = rows.scales.size();
   rows.flips.push_back(flips_of(read_little_endian<std::uint32_t>(chunk)));
   chunk = chunk.subspan(sizeof(std::uint32_t));
-  rows.scales.resize(first_row + sizes.size());
-  rows.negative.resize(first_row + sizes.size());
-  const std::span scales = std::span(rows.scales).subspan(first_row);
-  const std::span negative = std::span(rows.negative).subspan(first_row);
-  for (std::size_t i = 0; i < sizes.size(); ++i) {
-    const std::size_t padded = padded_row(sizes[i]);
-    const float share = static_cast<float>(padded) / Rotation::block;
-    const float scale = share * load_few_bits_scale(chunk.data());
-    scales[i] = Rotation::exact_scale(factor * scale);
-    if (padded == Rotation::block) {
-      std::memcpy(negative[i].data(), &chunk[row_scale_size], sizeof(RowBits));
-    } else {
-      negative[i] = repeated(chunk.subspan(row_scale_size, padded / 8));
-    }
-    chunk = chunk.subspan(row_scale_size + padded / 8);
-  }
+  for (const RowRun run : runs) append_run(run, chunk, factor, rows);
   auto magnified = take_magnified(chunk, shape.elements);
-  for (std::size_t i = 0; i < sizes.size(); ++i) {
-    const bool has_mask = !chunk.empty() && read_little_endian<std::uint16_t>(chunk) == i;
-    if (!has_mask && sizes[i] == Rotation::block) continue;
-    const RowBits zeros = has_mask ? repeated(chunk.first(mask_size).last(mask_bytes)) : RowBits();
-    if (has_mask) chunk = chunk.subspan(mask_size);
-    rows.masked.push_back(static_cast<std::int64_t>(first_row + i));
-    rows.zeros.push_back(with_padding_set(zeros, sizes[i], true));
-  }
+  append_masked(runs, chunk, first_row, rows);
   return std::move(magnified).value_or(std::vector<Magnified>());
 }
 
-PackedChunk chunk_from(std::span<const std::size_t> sizes, const TransformedRows& rows,
-                       std::size_t first_row, std::uint32_t seed,
-                       std::span<const Magnified> magnified) {
+// Advances `row` past the chunk's rows.
+PackedChunk chunk_from(const ChunkShape& shape, const TransformedRows rows, std::size_t& row,
+                       std::uint32_t seed, std::span<const Magnified> magnified) {
+  const std::vector<RowRun> runs = runs_of(shape);
   Bytes bytes;
   append_little_endian(bytes, seed);
-  std::size_t end = bytes.size();
-  bytes.resize(end + sizes.size() * (row_scale_size + sizeof(RowBits)));
+  bytes.resize(sizeof(seed) + (shape.elements / Rotation::block + runs.size()) * row_size);
+  std::byte* end = &bytes[sizeof(seed)];
   Bytes masks;
-  for (std::size_t i = 0; i < sizes.size(); ++i) {
-    const std::size_t padded = padded_row(sizes[i]);
-    const float sum = rows.magnitudes[first_row + i];
-    store_few_bits_scale(Codec::int1, sum / static_cast<float>(padded * Rotation::block),
-                         &bytes[end]);
-    std::ranges::copy(row_of(rows.negative, first_row + i), &bytes[end + row_scale_size]);
+  std::size_t next = row;
+  const auto append_row = [&, first = row](std::size_t size, std::size_t padded) {
+    const std::size_t i = next++;
+    const float sum = rows.magnitudes[i];
+    store_few_bits_scale(Codec::int1, sum / static_cast<float>(padded * Rotation::block), end);
+    std::ranges::copy(row_of(rows.negative, i), end + row_scale_size);
     end += row_scale_size + padded / 8;
-    const RowBits zeros = with_padding_set(row_of(rows.zeros, first_row + i), sizes[i], false);
-    if (sum == 0 || zeros == RowBits()) continue;
-    append_little_endian(masks, static_cast<std::uint16_t>(i));
+    if (sum == 0) return;
+    const RowBits zeros = with_padding_set(row_of(rows.zeros, i), size, false);
+    if (zeros == RowBits()) return;
+    append_little_endian(masks, static_cast<std::uint16_t>(i - first));
     append(masks, zeros);
+  };
+  for (const auto& [whole, rest] : runs) {
+    for (std::size_t i = 0; i < whole; ++i) append_row(Rotation::block, Rotation::block);
+    if (rest > 0) append_row(rest, Rotation::padded(rest));
   }
-  bytes.resize(end);
+  row = next;
+  bytes.resize(static_cast<std::size_t>(end - bytes.data()));
   append_magnified(magnified, bytes);
   append(bytes, masks);
   return {Codec::int1, SharedBytes(std::move(bytes))};
@@ -163,13 +203,10 @@ RowsToUnpack rows_to_unpack(std::span<const ChunkShape> shapes, const Packed& pa
 Packed packed_from(std::span<const ChunkShape> shapes, const TransformedRows& rows,
                    std::uint32_t seed, const MagnifiedByChunk& magnified) {
   Packed packed;
-  std::size_t first_row = 0;
+  std::size_t row = 0;
   for (const ChunkShape& shape : shapes) {
-    const std::vector<std::size_t> sizes = row_sizes_of(shape);
     packed.elements += shape.elements;
-    packed.chunks.push_back(
-        chunk_from(sizes, rows, first_row, seed++, magnified[packed.chunks.size()]));
-    first_row += sizes.size();
+    packed.chunks.push_back(chunk_from(shape, rows, row, seed++, magnified[packed.chunks.size()]));
   }
   return packed;
 }
