@@ -246,6 +246,10 @@ class PythonModel {
       if (truth > 0 && PyBytes_Check(answer)) {
         text_.assign(PyBytes_AsString(answer), static_cast<std::size_t>(PyBytes_Size(answer)));
       }
+      if (truth > 0 && PyMemoryView_Check(answer)) {
+        const Py_buffer& bytes = *PyMemoryView_GET_BUFFER(answer);
+        text_.assign(static_cast<const char*>(bytes.buf), static_cast<std::size_t>(bytes.len));
+      }
       Py_XDECREF(answer);
       return text == nullptr ? -1 : truth;
     } catch (...) {
@@ -259,7 +263,7 @@ class PythonModel {
   std::array<Array, part_names.size()> parts_;
   std::vector<SecondMoments::Axis> axes_;
   Array moments_;
-  std::string text_;  // what the latest call returned, if that was a string or bytes
+  std::string text_;  // what the latest call returned, if that was a string, bytes or a memoryview
   std::exception_ptr failure_;
   std::thread::id caller_;
 };

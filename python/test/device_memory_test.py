@@ -26,6 +26,8 @@ from moshpit._state import (
     second_moments,
 )
 from moshpit._state.bus import Bus
+from moshpit._state.parts import Parts
+from moshpit._state.tensors import Vector, entry_for
 from optimizer_runs import OptimizerRuns
 from peer_threads import join
 from torch import nn
@@ -151,6 +153,27 @@ class Traffic(unittest.TestCase):
         self.assertLess(passes[0][0], 5 * values)
 
 
+class Reading(unittest.TestCase):
+    def read(self, tensors, values):
+        """Returns the launches. The tensors are listed in another order than in their vector."""
+        vector = Vector(entry_for("parameter", name, one) for name, one in tensors.items())
+        given = {name: tensors[name].to(DEVICE) for name in reversed(tensors)}
+        flat = torch.empty(len(values), device=DEVICE)
+        with Allocations(DEVICE) as card:
+            Parts(None, mock.Mock()).gather(vector, given, values, flat)
+        wanted = torch.cat([one.float().flatten() for one in tensors.values()])
+        self.assertTrue(torch.equal(flat.cpu(), wanted[values.start:values.stop]))
+        return card.launches
+
+    def test_many_tensors_are_read_in_one_launch(self):
+        for kinds in ([torch.float32], [torch.bfloat16], [torch.float16, torch.float64]):
+            tensors = {f"{i}": torch.randn(7, 3).to(kinds[i % len(kinds)]) for i in range(50)}
+            self.assertEqual(self.read(tensors, range(30, 1000)), 1)
+
+    def test_a_transposed_tensor_is_read_in_the_order_of_its_indices(self):
+        self.read({"bias": torch.randn(5), "weight": torch.randn(7, 3).T}, range(2, 20))
+
+
 class Billion(unittest.TestCase):
     """Rank 0 makes passes, on meta tensors."""
 
@@ -205,6 +228,13 @@ class Billion(unittest.TestCase):
               mock.patch.object(device_rows.Constants, "__init__", side_effect=AssertionError)):
             make_pass(0)
         self.assertLess(later.peak, device_packer.working_bytes(BILLION, 8) * 0.7)
+
+    def test_a_slab_with_five_packed_vectors_takes_few_launches(self):
+        packer, make_pass = self.packer_for(1, "on")
+        make_pass(0)
+        with Allocations("meta") as card:
+            make_pass(0)
+        self.assertLess(card.launches / len(packer._fragments[0].slabs), 90)
 
     def test_what_a_pass_in_inference_mode_has_cached_serves_outside_it(self):
         _, make_pass = self.packer_for(8, "on")

@@ -139,8 +139,8 @@ class Packing(OptimizerRuns):
         self.assertTrue(any(means for _, means, _ in self.passes))
 
     def test_a_device_that_computes_in_16_bits_is_not_used(self):
-        def rounded(kernels, packed, plain=device_rows.RowKernels.unpacked):
-            return plain(kernels, packed).half().float()
+        def rounded(kernels, *arguments, plain=device_rows.RowKernels.unpacked):
+            return plain(kernels, *arguments).half().float()
 
         with mock.patch.object(device_rows.RowKernels, "unpacked", rounded):
             self.assertIn("differ from the CPU's", self.train())

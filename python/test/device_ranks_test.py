@@ -131,8 +131,8 @@ def rank_of_machine(rank, ranks, mesh, gpu_cache, folder):
 
 def failing_rank(rank, folder, fault):
     """Returns why the averages were packed on the CPU."""
-    def wrong(kernels, packed, plain=device_rows.RowKernels.unpacked):
-        return plain(kernels, packed).mul_(1.01 if (fault, rank) == ("device", 1) else 1)
+    def wrong(kernels, *arguments, plain=device_rows.RowKernels.unpacked):
+        return plain(kernels, *arguments).mul_(1.01 if (fault, rank) == ("device", 1) else 1)
 
     def stopping(optimizer, plain=moshpit.Optimizer.step):
         if optimizer._schedule.own_steps == STEPS // 2:

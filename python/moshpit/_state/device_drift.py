@@ -32,7 +32,5 @@ class DeviceDrift:
     def renew(self, renewal: float, latest: Tensor) -> None:
         """Requires an advance of 0."""
         slab, drift = self._slab, self._values
-        along = slab.sum_by_bundle(torch.mul(latest, drift, out=slab.scratch[0]))
-        squares = slab.sum_by_bundle(torch.mul(drift, drift, out=slab.scratch[0]))
-        confirmed = along.div_(squares).nan_to_num_(0.0).clamp_(0, 1)
+        confirmed = slab.projection(latest, drift).nan_to_num_(0.0).clamp_(0, 1)
         drift.mul_(confirmed.index_select(0, slab.bundle_of_row)).lerp_(latest, renewal)

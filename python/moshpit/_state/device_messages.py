@@ -1,7 +1,6 @@
 """The messages of a device's passes, as NumPy arrays. src/auto/device_messages.hpp defines them."""
 
-from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 import torch
@@ -15,9 +14,11 @@ from moshpit._state.device_slab import BLOCK, LANES, ROW_BYTES, SlabShape
 TRIAL, FRAGMENT, CACHED = range(3)  # as PassTarget
 APPLY, MEASURE, PACK = range(3)  # as PassOrder::Kind
 SUMS = 1 + 2 * LANES**2  # of an answer: the squares, and two sketches
+ANSWER_BYTES = 4 + 2 * ROW_BYTES  # of each packed row: its magnitude, its signs and its zeros
 WORD = 8  # bytes, to which each array is padded
 
 Array = NDArray[Any]
+_Part = tuple[Array, list[tuple[slice, list[Array]]]]  # a rank's sums, and its slabs
 _NOTHING = torch.empty(0, device="cpu")
 
 
@@ -51,7 +52,7 @@ def uploaded(arrays: list[Array], device: torch.device, bus: Bus) -> list[Tensor
 
 def _bytes_as_indices(rows: Array) -> Array:
     """The host converts these few values, which saves the device two launches."""
-    return rows.ravel().astype(np.int32)
+    return rows.astype(np.int32)
 
 
 class Magnified:
@@ -108,22 +109,35 @@ class PassMessage:
         return self.kind != APPLY or bool(self.means and self.taken and self.mean_pull)
 
 
-class PackedSlab(NamedTuple):
-    rows: slice
-    magnitudes: Array
-    bits: Array  # which values are negative, and which are zero
+class Answer:
+    """It is filled in place, so that the packed rows are copied only once."""
+
+    def __init__(self, packed_rows: int) -> None:
+        self.data = np.empty(4 * SUMS + packed_rows * ANSWER_BYTES, np.uint8)
+        self.sums = self.data[:4 * SUMS].view(np.float32)
+        self._arrays = _rows_in(self.data[4 * SUMS:])
+        self._filled: list[slice] = []
+
+    def put(self, rows: slice, packed: Tensor) -> None:
+        """Takes a slab's result of RowKernels.pack()."""
+        self._put(rows, _rows_in(packed.numpy()))
+
+    def own_part(self) -> _Part:
+        return self.sums, [(rows, [one[rows] for one in self._arrays]) for rows in self._filled]
+
+    def add(self, of_other_rank: _Part) -> None:
+        sums, slabs = of_other_rank
+        self.sums += sums
+        for rows, arrays in slabs:
+            self._put(rows, arrays)
+
+    def _put(self, rows: slice, arrays: list[Array]) -> None:
+        for whole, part in zip(self._arrays, arrays):
+            whole[rows] = part
+        self._filled.append(rows)
 
 
-class Answer(NamedTuple):
-    """What one rank has found."""
-
-    sums: Array
-    slabs: list[PackedSlab]
-
-
-def joined(answers: Iterable[Answer]) -> bytes:
-    all_sums, of_ranks = zip(*answers)
-    slabs = sorted((one for own in of_ranks for one in own), key=lambda one: one.rows.start)
-    parts = [np.sum(all_sums, 0), *(one.magnitudes for one in slabs)]
-    parts += [one.bits[which] for which in range(2) for one in slabs]
-    return b"".join(parts)
+def _rows_in(data: Array) -> list[Array]:
+    """The arrays of a TransformedRows, as bytes."""
+    rows = len(data) // ANSWER_BYTES
+    return [data[:4 * rows].reshape(rows, 4), *data[4 * rows:].reshape(2, rows, ROW_BYTES)]

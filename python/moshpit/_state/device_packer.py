@@ -16,7 +16,7 @@ from torch import Tensor
 from moshpit._base.log import logger
 from moshpit._state.bus import FLAT_SIZE, Bus
 from moshpit._state.device_cache import DeviceCache
-from moshpit._state.device_messages import SUMS, TRIAL, PassMessage, arrays_in, joined
+from moshpit._state.device_messages import SUMS, TRIAL, PassMessage, arrays_in
 from moshpit._state.device_pass import DevicePass, Fragment, Machine, Team, working_values
 from moshpit._state.device_slab import BLOCK, MATRICES, TABLE_BYTES, cut_into_slabs
 from moshpit._state.device_weights import TrialWeights, Weights, can_divide
@@ -123,15 +123,20 @@ class DevicePacker:
             self._trial = fragment, TrialWeights(weights)
 
     def make_pass(self, message: bytes, weights: Weights,
-                  anchor: Union[memoryview, bytes]) -> bytes:
+                  anchor: Union[memoryview, bytes]) -> Union[memoryview, bytes]:
         order, team = PassMessage(message), self._machine.team
         try:
             if order.target == TRIAL:
                 return self._make_trial(order, bytearray(team.gather(bytes(anchor))[0]))
             if (work := self._pass_with_memory(order)) is None:
                 return b""
-            answers = team.collect(work.run(weights, _floats_in(anchor)))
-            return joined(answers) if team.index == 0 else b""
+            answer = work.run(weights, _floats_in(anchor))
+            _, *others = team.collect(answer.own_part() if team.index else None)
+            if team.index:
+                return b""
+            for one in others:
+                answer.add(one)
+            return answer.data.data
         finally:
             self._trim()
 
@@ -162,7 +167,7 @@ class DevicePacker:
             with self._attempt():
                 fragment, weights = self._trial
                 work = DevicePass(order, fragment, self._machine._replace(team=_OneRank()))
-                answer = joined([work.run(weights, _floats_in(anchor))])
+                answer = work.run(weights, _floats_in(anchor)).data.tobytes()
         answers = self._machine.team.gather(answer)
         if not (self._all_ranks_can() and all(answers)):
             return b""

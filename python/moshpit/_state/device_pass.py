@@ -4,25 +4,17 @@ The ranks take the slabs in turn. A slab reaches its rank, and its result all ra
 which the others add zeros: every backend has an all-reduce, and the mesh does not matter for it.
 """
 
+import functools
 from typing import Any, NamedTuple, Optional, Protocol
 
-import numpy as np
 import torch
 from torch import Tensor
 
 from moshpit._state.bus import FLAT_SIZE, Bus
 from moshpit._state.device_cache import DeviceCache
 from moshpit._state.device_drift import DeviceDrift
-from moshpit._state.device_messages import (
-    APPLY,
-    CACHED,
-    MEASURE,
-    SUMS,
-    Answer,
-    PackedSlab,
-    PassMessage,
-)
-from moshpit._state.device_slab import BLOCK, MATRICES, ROW_BYTES, SlabShape, flat_in
+from moshpit._state.device_messages import APPLY, CACHED, MEASURE, PACK, Answer, PassMessage
+from moshpit._state.device_slab import BLOCK, MATRICES, SlabShape, flat_in
 from moshpit._state.device_weights import Weights
 from moshpit._state.device_workspace import Workspace
 from moshpit._state.slab_pass import SlabPass
@@ -96,11 +88,11 @@ class DevicePass:
         if self._has_drift and machine.cache.keeps_drift:
             self._drifts = {number: self._drift_of(number, one) for number, one in own}
         rows = max(len(one.codes) for one in fragment.slabs)
-        self._room = machine.workspace.reserve(rows)
+        self._room, self._sums = machine.workspace.reserve(rows)
         for number, one in own if self._anchors is not None else ():
             machine.workspace.keep((fragment, number), one)
-        self._sums = self._room.new_zeros(SUMS)
-        self._packed: list[PackedSlab] = []
+        self._sums.all.zero_()
+        self._answer = Answer(fragment.slabs[-1].rows.stop if order.kind == PACK else 0)
         # PyTorch's allocator keeps this memory for the tensors to come.
         self._room.new_empty(_passing_values(rows * BLOCK, self._has_drift))
 
@@ -112,10 +104,9 @@ class DevicePass:
                 self._pass_over(first, fragment.slabs[first:first + ranks], weights, anchor)
         fragment.anchors, fragment.advance = self._anchors, self._order.drift.advance
         fragment.drifts = self._drifts if self._order.drift.is_kept else None
-        sums = np.empty(SUMS, np.float32)
-        self._machine.bus.read(self._sums, torch.from_numpy(sums).copy_)
+        self._machine.bus.read(self._sums.all, torch.from_numpy(self._answer.sums).copy_)
         self._machine.bus.wait()
-        return Answer(sums, self._packed)
+        return self._answer
 
     def _pass_over(self, first: int, shapes: list[SlabShape], weights: Weights,
                    base: Tensor) -> None:
@@ -141,8 +132,10 @@ class DevicePass:
             drift = self._apply(number, work, anchor)
         for rank, shape in enumerate(shapes if self._changes else ()):
             self._write(shape, weights, work if rank == team.index else None)
-        if work and (packed := work.measure(anchor, drift, self._sums)):
-            self._download(work.slab.shape, packed)
+        if work and (packed := work.measure(anchor, drift, self._sums)) is not None:
+            bus = self._machine.bus
+            bus.read(packed, functools.partial(self._answer.put, work.slab.shape.rows))
+            bus.send()  # before the next slab overwrites it
 
     def _read(self, shape: SlabShape, weights: Weights, own: Optional[SlabPass]) -> None:
         flat = own.slab.flat if own else flat_in(self._room, shape)
@@ -181,14 +174,6 @@ class DevicePass:
     def _drift_of(self, number: int, shape: SlabShape) -> Tensor:
         kept, device = self._drifts.get(number), self._machine.device
         return _matrix(shape, device).zero_() if kept is None else kept.to(device)
-
-    def _download(self, shape: SlabShape, packed: tuple[Tensor, Tensor]) -> None:
-        rows, bus = len(shape.codes), self._machine.bus
-        arrays = np.empty(rows, np.float32), np.empty((2, rows, ROW_BYTES), np.uint8)
-        for tensor, array in zip(packed, arrays):
-            bus.read(tensor, torch.from_numpy(array).copy_)
-        bus.send()
-        self._packed.append(PackedSlab(shape.rows, *arrays))
 
 
 def _matrix(shape: SlabShape, device: torch.device) -> Tensor:

@@ -78,9 +78,17 @@ class Slab:
     def own_to_flat(self) -> Tensor:
         return torch.cat(self._own_runs, out=self.flat)
 
-    def sum_by_bundle(self, rows: Tensor) -> Tensor:
-        sums = rows.new_zeros(self.shape.bundles, 1)
-        return sums.index_add_(0, self.bundle_of_row, rows.sum(1, keepdim=True))
+    def projection(self, values: Tensor, direction: Tensor) -> Tensor:
+        """Returns <values, direction> / <direction, direction> of each bundle, as a column.
+
+        `values` may be the first scratch matrix, which this overwrites.
+        """
+        along = torch.mul(values, direction, out=self.scratch[0]).sum(1, keepdim=True)
+        squares = torch.linalg.vector_norm(direction, dim=1, keepdim=True).square_()
+        return self._sum_by_bundle(along).div_(self._sum_by_bundle(squares))
+
+    def _sum_by_bundle(self, column: Tensor) -> Tensor:
+        return column.new_zeros(self.shape.bundles, 1).index_add_(0, self.bundle_of_row, column)
 
     @cached_property
     def _own_runs(self) -> tuple[Tensor, ...]:

@@ -11,23 +11,23 @@ from torch import Tensor
 
 from moshpit._state.bus import Bus
 from moshpit._state.device_messages import uploaded
-from moshpit._state.device_rows import Constants, RowKernels
+from moshpit._state.device_rows import Constants, RowKernels, Sums
 from moshpit._state.device_slab import BLOCK, MATRICES, Slab, SlabShape
 
 
 class Workspace:
     def __init__(self, device: torch.device, bus: Bus) -> None:
         self._device, self._bus = device, bus
-        self._memory: Optional[tuple[Tensor, Constants]] = None
+        self._memory: Optional[tuple[Tensor, Constants, Sums]] = None
         self._kept: dict[Hashable, RowKernels] = {}
 
-    def reserve(self, rows: int) -> Tensor:
-        """Returns the matrices, which all slabs share."""
+    def reserve(self, rows: int) -> tuple[Tensor, Sums]:
+        """Returns the matrices and the sums, which all slabs share."""
         if self._memory is None or self._memory[0].shape[1] < rows:
             self.release()
             room = torch.empty(MATRICES, rows, BLOCK, dtype=torch.float32, device=self._device)
-            self._memory = room, Constants(self._device)
-        return self._memory[0]
+            self._memory = room, Constants(self._device), Sums(self._device)
+        return self._memory[0], self._memory[2]
 
     def keep(self, key: Hashable, shape: SlabShape) -> None:
         self._kept[key] = self.kernels_for(key, shape)
@@ -37,7 +37,7 @@ class Workspace:
         if key in self._kept:
             return self._kept[key]
         assert self._memory is not None
-        room, constants = self._memory
+        room, constants, _ = self._memory
         codes, = uploaded([shape.codes], self._device, self._bus)
         return RowKernels(constants, Slab(shape, codes, room))
 

@@ -9,7 +9,14 @@ from torch import Tensor
 
 from moshpit._state.bus import FLAT_SIZE
 from moshpit._state.copier import Copier, move_into
-from moshpit._state.pieces import Piece, in_range, own_pieces_of, pieces_of, rounded_without_bias
+from moshpit._state.pieces import (
+    Piece,
+    has_flat_view,
+    in_range,
+    own_pieces_of,
+    pieces_of,
+    rounded_without_bias,
+)
 from moshpit._state.tensors import Vector
 from moshpit._state.weight_copies import WeightCopies
 
@@ -65,13 +72,21 @@ class Parts:
     def gather(self, vector: Vector, trained: dict[str, Tensor], values: range,
                flat: Tensor) -> None:
         """Copies what this rank holds into a tensor on its device that has only this range."""
-        for piece, place in _places_in(flat, vector, trained, values, len(values), own_pieces_of):
-            place.copy_(piece.get())
+        found = sorted(_pieces_in(vector, trained, values, len(values), own_pieces_of),
+                       key=lambda one: one[1].start)
+        is_whole = sum(len(place) for _, place in found) == len(values)
+        if is_whole and all(has_flat_view(piece.tensor) for piece, _ in found):
+            torch.cat([piece.get() for piece, _ in found], out=flat)  # in one launch
+            return
+        for piece, place in found:
+            flat.narrow(0, place.start, len(place)).copy_(piece.get())
 
     def scatter(self, vector: Vector, trained: dict[str, Tensor], values: range,
                 flat: Tensor) -> None:
         self.forget()
-        for piece, place in _places_in(flat, vector, trained, values, FLAT_SIZE, own_pieces_of):
+        allocates = self._weight_copies.must_see_writes() or not _are_float32(trained)
+        largest = FLAT_SIZE if allocates else len(values)
+        for piece, place in _places_in(flat, vector, trained, values, largest, own_pieces_of):
             self._put(0.0, piece, place)
 
     def overwrite(self, vector: Vector, trained: dict[str, Tensor], values: range,
@@ -87,8 +102,7 @@ class Parts:
         return tensors
 
     def _written(self, vector: Vector, tensors: dict[str, Tensor], values: range) -> None:
-        is_exact = all(one.dtype == torch.float32 for one in tensors.values())
-        self._current[vector] = values if self.is_held and is_exact else range(0)
+        self._current[vector] = values if self.is_held and _are_float32(tensors) else range(0)
 
     def _put(self, kept: float, piece: Piece, values: Tensor) -> None:
         if kept:
@@ -99,9 +113,20 @@ class Parts:
         piece.set(values)
 
 
-def _places_in(flat: Tensor, vector: Vector, trained: dict[str, Tensor], values: range,
-               largest: int, cut: Callable[..., _Places] = pieces_of) -> _Places:
+def _are_float32(tensors: dict[str, Tensor]) -> bool:
+    return all(one.dtype == torch.float32 for one in tensors.values())
+
+
+def _pieces_in(vector: Vector, trained: dict[str, Tensor], values: range, largest: int,
+               cut: Callable[..., _Places]) -> Iterator[tuple[Piece, range]]:
+    """Yields each piece with its place within `values`."""
     for name, tensor in in_range(vector, trained, values).items():
         for piece, place in cut(tensor, vector.views[name], values, largest):
-            begin = place.storage_offset() - values.start if len(place) else 0
-            yield piece, flat.narrow(0, begin, len(place))
+            begin = int(place.storage_offset()) - values.start if len(place) else 0
+            yield piece, range(begin, begin + len(place))
+
+
+def _places_in(flat: Tensor, vector: Vector, trained: dict[str, Tensor], values: range,
+               largest: int, cut: Callable[..., _Places] = pieces_of) -> _Places:
+    for piece, place in _pieces_in(vector, trained, values, largest, cut):
+        yield piece, flat.narrow(0, place.start, len(place))

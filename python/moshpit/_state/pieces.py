@@ -33,7 +33,7 @@ class Piece(NamedTuple):
         if self.is_local:
             Piece(local_part(self.tensor), self.begin, self.end).set(values)
             return
-        if _has_flat_view(self.tensor):
+        if has_flat_view(self.tensor):
             self.get().copy_(values)
             return
         shape = (*self.tensor.shape, 2) if self.tensor.is_complex() else self.tensor.shape
@@ -45,7 +45,7 @@ class Piece(NamedTuple):
 
     def _all(self) -> Tensor:
         whole = local_part(self.tensor) if self.is_local else gathered(self.tensor)
-        return as_real(whole.detach()).reshape(-1)
+        return as_real(whole.detach()).flatten()
 
 
 def start_of(tensor: Tensor, count: int) -> Piece:
@@ -71,7 +71,7 @@ def pieces_of(tensor: Tensor, view: Tensor, values: range,
     """Yields each piece with its place in the vector, of which `view` is the tensor's part."""
     offset = int(view.storage_offset())
     begin, end = max(values.start - offset, 0), min(values.stop - offset, view.numel())
-    size = largest if _has_flat_view(tensor) else max(end - begin, 1)
+    size = largest if has_flat_view(tensor) else max(end - begin, 1)
     for first in range(begin, end, size):
         last = min(first + size, end)
         yield Piece(tensor, first, last), view.view(-1)[first:last]
@@ -106,6 +106,6 @@ def rounded_without_bias(values: Tensor, dtype: torch.dtype, seed: int) -> Tenso
     return torch.where(values.isnan(), values, rounded, out=rounded)
 
 
-def _has_flat_view(tensor: Tensor) -> bool:
+def has_flat_view(tensor: Tensor) -> bool:
     is_special = tensor.is_inference() or tensor.is_conj()
     return is_plain(tensor) and tensor.is_contiguous() and not is_special

@@ -201,11 +201,13 @@ class SteppedModel(TorchModel):
         self._packer.describe(begin, message)
 
     @torch.no_grad()
-    def pass_on_device(self, message: bytes, anchor: Union[memoryview, bytes] = b"") -> bytes:
-        vector = self._vectors["parameters"]
+    def pass_on_device(self, message: bytes,
+                       anchor: Union[memoryview, bytes] = b"") -> Union[memoryview, bytes]:
+        vector, trained = self._vectors["parameters"], self._parameters()
         self._parts.forget()
         vector.release_all_but(())  # of a pass on the CPU
-        weights = ModelWeights(self._parts, vector, self._parameters(), self._unique())
+        unique = self._selection.aliases.unique(trained)
+        weights = ModelWeights(self._parts, vector, trained, unique)
         return self._packer.make_pass(message, weights, anchor)
 
 
