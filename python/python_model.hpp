@@ -241,14 +241,15 @@ class PythonModel {
       PyObject* const answer = PyObject_CallMethod(model_.ptr(), function, format, arguments...);
       const int truth = answer == nullptr ? -1 : PyObject_IsTrue(answer);
       const bool is_text = truth > 0 && PyUnicode_Check(answer);
-      const char* const text = is_text ? PyUnicode_AsUTF8(answer) : "";
+      const char* text = is_text ? PyUnicode_AsUTF8(answer) : "";
       if (text != nullptr) text_ = text;
       if (truth > 0 && PyBytes_Check(answer)) {
         text_.assign(PyBytes_AsString(answer), static_cast<std::size_t>(PyBytes_Size(answer)));
       }
       if (truth > 0 && PyMemoryView_Check(answer)) {
-        const Py_buffer& bytes = *PyMemoryView_GET_BUFFER(answer);
-        text_.assign(static_cast<const char*>(bytes.buf), static_cast<std::size_t>(bytes.len));
+        Py_buffer* const view = PyMemoryView_GET_BUFFER(answer);
+        text_.resize(static_cast<std::size_t>(view->len));
+        if (PyBuffer_ToContiguous(text_.data(), view, view->len, 'C') < 0) text = nullptr;
       }
       Py_XDECREF(answer);
       return text == nullptr ? -1 : truth;

@@ -166,9 +166,12 @@ class Reading(unittest.TestCase):
         return card.launches
 
     def test_many_tensors_are_read_in_one_launch(self):
-        for kinds in ([torch.float32], [torch.bfloat16], [torch.float16, torch.float64]):
-            tensors = {f"{i}": torch.randn(7, 3).to(kinds[i % len(kinds)]) for i in range(50)}
-            self.assertEqual(self.read(tensors, range(30, 1000)), 1)
+        tensors = {f"{i}": torch.randn(7, 3) for i in range(50)}
+        self.assertEqual(self.read(tensors, range(30, 1000)), 1)
+
+    def test_dtypes_without_a_common_one_are_read(self):
+        kinds = torch.float32, torch.bfloat16, torch.float8_e4m3fn
+        self.read({str(one): torch.randn(7).to(one) for one in kinds}, range(2, 20))
 
     def test_a_transposed_tensor_is_read_in_the_order_of_its_indices(self):
         self.read({"bias": torch.randn(5), "weight": torch.randn(7, 3).T}, range(2, 20))

@@ -64,7 +64,7 @@ void append_run(RowRun run, ByteView& chunk, float factor, RowsToUnpack& rows) {
   RowBits* const negative = rows.negative.data() + first;
   for (std::size_t i = 0; i < run.whole; ++i) {
     look_ahead(from + i * row_size);
-    look_ahead(negative + run.whole + i, 0);  // where the next run will be written
+    look_ahead(negative + i, run.whole * sizeof(RowBits));  // where the next run will be written
     scales[i] = Rotation::exact_scale(factor * load_few_bits_scale(from + i * row_size));
     std::memcpy(negative + i, from + i * row_size + row_scale_size, sizeof(RowBits));
   }

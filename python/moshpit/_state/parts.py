@@ -75,7 +75,8 @@ class Parts:
         found = sorted(_pieces_in(vector, trained, values, len(values), own_pieces_of),
                        key=lambda one: one[1].start)
         is_whole = sum(len(place) for _, place in found) == len(values)
-        if is_whole and all(has_flat_view(piece.tensor) for piece, _ in found):
+        if is_whole and all(piece.tensor.dtype == flat.dtype and has_flat_view(piece.tensor)
+                            for piece, _ in found):
             torch.cat([piece.get() for piece, _ in found], out=flat)  # in one launch
             return
         for piece, place in found:
