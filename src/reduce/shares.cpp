@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "base/assert.hpp"
 #include "moshpit/bandwidth_limit.hpp"
@@ -42,6 +43,14 @@ double median_of(std::vector<double> lines) {
   const auto middle = lines.begin() + static_cast<std::ptrdiff_t>((lines.size() - 1) / 2);
   std::ranges::nth_element(lines, middle);
   return *middle;
+}
+
+// Relayed members measure their helpers, which say nothing about what a direct line can carry.
+double median_of_direct(const Group& group, std::vector<double> lines) {
+  for (std::size_t member = 0; member < group.size(); ++member) {
+    if (is_relayed_beside_open_port(group, member)) lines[member] = 0;
+  }
+  return median_of(std::move(lines));
 }
 
 // Beside an open port, a relayed member owns nothing until that port is measured. Then it gets a
@@ -107,11 +116,13 @@ std::vector<double> balanced_shares(const std::vector<double>& bandwidths) {
 std::vector<double> shares_of(const Group& group) {
   std::vector<double> lines = believed_lines(group);
   const double median = median_of(lines);
+  const double direct = std::max(median, median_of_direct(group, lines));
   const double unknown = most_are_known(group, lines) ? 0 : median;
   for (std::size_t member = 0; member < group.size(); ++member) {
     double& line = lines[member];
-    if (line == 0) line = is_relayed_beside_open_port(group, member) ? median : unknown;
-    line = std::min(line, most_of_median * median);
+    const bool is_relayed = is_relayed_beside_open_port(group, member);
+    if (line == 0) line = is_relayed ? median : unknown;
+    line = std::min(line, most_of_median * (is_relayed ? median : direct));
   }
   const double best = std::ranges::max(lines);
   bool somebody_owns = false;

@@ -138,6 +138,17 @@ TEST(Shares, RelayedMembersOwnWhatTheirMeasuredPathsCarry) {
   EXPECT_DOUBLE_EQ(share_of_open_port(1'000'000, 200'000), 1);
 }
 
+// A member that owns a slice alone has the helper to itself, and measures thrice what three do.
+TEST(Shares, ASlowHelperIsNoReasonToDoubtAnOpenPort) {
+  const auto share_of_open_port = [](std::uint64_t fastest_relayed) {
+    Group group = group_of({9'000'000, fastest_relayed, 300'000, 280'000});
+    for (std::size_t i = 1; i < group.size(); ++i) group.members[i] = {{}, {}, true};
+    return shares_of(group).front();
+  };
+  EXPECT_DOUBLE_EQ(share_of_open_port(1'400'000), 1);
+  EXPECT_DOUBLE_EQ(share_of_open_port(8'500'000), 1) << "that of its link to the open port";
+}
+
 TEST(Shares, TheSlowestLineSaysHowLongItTakes) {
   const Group group = group_of({1'000'000, 1'000'000, 1'000'000, 100'000});
   EXPECT_DOUBLE_EQ(seconds_a_byte(group, shares_of(group)), 1e-5);

@@ -19,7 +19,7 @@
 namespace moshpit {
 
 // Of the handshake and of the envelope. Peers of different versions do not talk to each other.
-inline constexpr std::uint32_t network_version = 34;
+inline constexpr std::uint32_t network_version = 35;
 
 // What a peer shows in a run that has an owner (order_messages.hpp).
 struct Badge {
