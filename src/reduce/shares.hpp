@@ -19,7 +19,8 @@ std::vector<double> balanced_shares(const std::vector<double>& bandwidths);
 // Of the group's members; they sum up to 1. Whom the others cannot reach owns nothing, but the
 // first member everything if that is all. Lines that differ by less than a measurement does count
 // as equal, and none for more than a few times the median. Whose line is not known yet owns nothing
-// if most are known, and else counts as the median.
+// if most are known, and else counts as the median. Slow relayed members do not lower the limit of
+// a direct line.
 std::vector<double> shares_of(const Group& group);
 
 // The largest (1 + (n-2) w_i) / b_i, in seconds a byte of the vector; 0 for a peer alone. Nobody
