@@ -20,7 +20,8 @@ constexpr double as_good = 0.7;
 constexpr double slowest_believed = BandwidthLimit::least;
 constexpr double fastest_believed = 1e12;
 // Times the median of the group: whoever claims more and has it is held back little, and whoever
-// claims it and has not holds the round up, but does not get all of the vector.
+// claims it and has not holds the round up, but does not get all of the vector. A lone direct line
+// among relayed members can, as it does before it has claimed anything.
 constexpr double most_of_median = 8;
 
 // 0 if it is not known.
