@@ -14,7 +14,6 @@ from unittest import mock
 import moshpit
 import numpy as np
 import torch
-import torch._dynamo  # which every optimizer imports; once, before the processes are forked
 import torch.distributed as dist
 from devices import DEVICE, counts_traffic, fake
 from moshpit._state import device_cache, device_messages, device_packer, device_rows, device_weights

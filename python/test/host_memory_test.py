@@ -9,7 +9,6 @@ import time
 import unittest
 
 import torch
-import torch._dynamo  # which every optimizer imports; once, before the processes are forked
 from optimizer_runs import OptimizerRuns
 from peer_threads import join
 from torch.utils.data import DataLoader

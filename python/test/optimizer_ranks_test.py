@@ -15,7 +15,6 @@ from unittest import mock
 import moshpit
 import moshpit.optimizer
 import torch
-import torch._dynamo  # which every optimizer imports; once, before the processes are forked
 import torch.distributed as dist
 from moshpit._state.shards import gathered
 from optimizer_runs import BATCH, TIMEOUT, OptimizerRuns, batch_of, forking, step, wrap

@@ -8,6 +8,7 @@ import traceback
 
 import moshpit
 import torch
+import torch._dynamo  # which every optimizer imports; once, before the processes are forked
 from averaging_test import Test
 from devices import DEVICE
 
