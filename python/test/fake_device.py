@@ -15,7 +15,6 @@ import threading
 
 import torch
 from torch.utils import backend_registration
-from torch.utils._pytree import tree_leaves, tree_map
 
 backend_registration._setup_privateuseone_for_python_backend("fake")
 DEVICE = torch.device("fake", 0)
@@ -132,6 +131,13 @@ def _copy(target, source, non_blocking=False):
     return target
 
 
+def _map(function, value):
+    """PyTorch's tree_map would take longer than most kernels."""
+    if isinstance(value, (list, tuple)):
+        return type(value)([_map(function, one) for one in value])
+    return function(value)
+
+
 def _compute(operation, *arguments, **options):
     name = operation.overloadpacket.__name__
     if operation.is_view or name in ("set_", "_reshape_alias"):
@@ -139,13 +145,20 @@ def _compute(operation, *arguments, **options):
     current_stream().is_awaited = False
     if name in _WAITING:
         _wait()
-    on_host = tree_map(_to_host, (arguments, options))
-    pairs = [pair for pair in zip(tree_leaves(on_host), tree_leaves((arguments, options)))
-             if isinstance(pair[0], torch.Tensor)]
+    pairs = []
+
+    def to_host(given):
+        alias = _to_host(given)
+        if isinstance(alias, torch.Tensor):
+            pairs.append((alias, given))
+        return alias
+
+    arguments = _map(to_host, arguments)
+    options = {key: _map(to_host, value) for key, value in options.items()}
     is_mixed = any(not _is_fake(given) and (given.dim() > 0 or name == "cat") for _, given in pairs)
     if is_mixed and name not in _TAKING_HOST_INDICES:
         raise RuntimeError(f"{name} got tensors on two devices, {DEVICE} and {_HOST}")
-    result = operation(*on_host[0], **on_host[1])
+    result = operation(*arguments, **options)
     for alias, given in pairs:
         if alias.shape != given.shape:
             _point(given, _alias(alias, DEVICE).untyped_storage(), alias)
@@ -156,7 +169,7 @@ def _compute(operation, *arguments, **options):
             return originals[id(value)]
         return _alias(value, DEVICE) if isinstance(value, torch.Tensor) else value
 
-    return tree_map(to_device, result)
+    return _map(to_device, result)
 
 
 def _deepcopy(tensor, memo, original=torch.Tensor.__deepcopy__):
