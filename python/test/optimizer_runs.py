@@ -1,5 +1,7 @@
 """Small models, loops and processes for the tests of moshpit.Optimizer."""
 
+import atexit
+import gc
 import multiprocessing
 import os
 import pathlib
@@ -21,6 +23,8 @@ torch.set_num_threads(1)
 os.environ.pop("MOSHPIT_INVITE", None)
 os.environ.pop("MOSHPIT_INVITE_FILE", None)
 forking = multiprocessing.get_context("fork")  # saves importing PyTorch again
+gc.freeze()  # or each forked process would scan, and so copy, all that has been imported
+atexit.register(gc.unfreeze)  # Triton reports its frozen objects as leaks
 
 
 def small_model():
